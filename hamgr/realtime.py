@@ -21,7 +21,6 @@ class RealTime:
     complete: bool = False
 
 
-
 def enter(priority: int, lock: bool) -> RealTime:
     """Schedule every thread of this process by SCHED_RR, and lock its memory if that is wanted; never raises.
 

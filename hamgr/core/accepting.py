@@ -10,23 +10,20 @@ disk, so that every later quorum knows of it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from hamgr.core.agenda import Agenda
+from hamgr.core.answers import Answers, Requester
+from hamgr.core.arbitration import Arbitration
+from hamgr.core.coordinator import Coordinator
 from hamgr.core.effects import Kind
-from hamgr.core.messages import ClusterState, Forward, Stamp
-
-if TYPE_CHECKING:
-    from hamgr.core.coordinator import Coordinator
-    from hamgr.core.node import Node
-    from hamgr.core.requests import Requester
+from hamgr.core.leadership import Leadership
+from hamgr.core.messages import Forward, Stamp
+from hamgr.core.outbox import Outbox
+from hamgr.core.support import Support
+from hamgr.core.this_node import ThisNode
 
 PATIENCE = 60.0
 """Seconds after which a change that is not done is given back; it is still done as soon as the nodes are there."""
-
-
-def counts(state: ClusterState, store: str) -> bool:
-    """May a vote that is kept in this store be counted, by who knows this state?"""
-    return not state.next_arbiter and state.arbiter in ("", store)
 
 
 @dataclass(slots=True)
@@ -39,65 +36,78 @@ class _Wish:
 class Accepting:
     """The arbiter's store in the cluster state, as the coordinator writes it."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        leadership: Leadership,
+        arbitration: Arbitration,
+        support: Support,
+        answers: Answers,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._leadership = leadership
+        self._arbitration = arbitration
+        self._support = support
+        self._answers = answers
         self._wish: _Wish | None = None
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         """An operator says that the store which answers now is the cluster's arbiter from now on."""
-        node = self._node
-        said, store = node.arbitration.said, forward.config
+        said, store = self._arbitration.said, forward.config
         refusal = ""
-        if not node.spec.arbiter:
+        if not self._me.spec.arbiter:
             refusal = "the configuration has no arbiter"
-        elif not node.arbitration.connected or said is None:
-            refusal = f"the arbiter does not answer {node.name}, the coordinator: {node.arbitration.detail}"
+        elif not self._arbitration.connected or said is None:
+            refusal = f"the arbiter does not answer {self._me.name}, the coordinator: {self._arbitration.detail}"
         elif not said.store:
             refusal = "the arbiter does not say who it is: it is too old"
         elif said.store != store:
-            refusal = f"{store or 'none'} was asked for, and the arbiter that answers {node.name} is {said.store}"
+            refusal = f"{store or 'none'} was asked for, and the arbiter that answers {self._me.name} is {said.store}"
         elif coordinator.arbiter == store and not coordinator.next_arbiter:
-            node.requests.answer(requester, True, f"{store} is the cluster's arbiter already")
+            self._answers.answer(requester, True, f"{store} is the cluster's arbiter already")
             return
-        elif not node.electorates.is_quorum(node.voting.deciding_nodes()):
-            votes = node.electorate.count(node.voting.deciding_nodes())
+        elif not self._support.electorates.is_quorum(self._support.deciding_nodes()):
+            votes = self._support.electorate.count(self._support.deciding_nodes())
             refusal = (
                 f"the nodes must be a majority without any arbiter: {votes} votes are here,"
-                f" {node.electorate.majority} are needed"
+                f" {self._support.electorate.majority} are needed"
             )
         if refusal:
-            node.requests.answer(requester, False, refusal)
+            self._answers.answer(requester, False, refusal)
             return
         who = forward.operator or "an operator"
         text = f"{store} becomes the arbiter in place of {coordinator.arbiter or 'none'} ({who}); none counts meanwhile"
-        node.tell(Kind.ARBITER_CHANGED, text, operator=forward.operator, store=store)
+        self._outbox.tell(Kind.ARBITER_CHANGED, text, operator=forward.operator, store=store)
         coordinator.next_arbiter = store
         self._wish = _Wish(requester, store, now + PATIENCE)
-        node.touch()
+        self._agenda.decide_anew()
 
     def settle(self, coordinator: Coordinator) -> None:
         """Write down the first store that votes; do a change that enough nodes know of."""
-        node = self._node
-        said = node.arbitration.said
+        said = self._arbitration.said
         if coordinator.next_arbiter:
             state = coordinator.state
             if state.next_arbiter == coordinator.next_arbiter and self._known_to_nodes(state.stamp):
                 coordinator.arbiter, coordinator.next_arbiter = coordinator.next_arbiter, ""
                 text = f"{coordinator.arbiter} is the cluster's arbiter"
-                node.tell(Kind.ARBITER_CHANGED, text, store=coordinator.arbiter)
-                node.touch()
+                self._outbox.tell(Kind.ARBITER_CHANGED, text, store=coordinator.arbiter)
+                self._agenda.decide_anew()
                 if self._wish is not None and self._wish.store == coordinator.arbiter:
                     self._answer(True, text)
-        elif not coordinator.arbiter and said is not None and node.arbitration.connected and said.voter and said.store:
+        elif not coordinator.arbiter and said is not None and self._arbitration.connected and said.voter and said.store:
             coordinator.arbiter = said.store
-            node.touch()
+            self._agenda.decide_anew()
 
     def _known_to_nodes(self, stamp: Stamp) -> bool:
-        return self._node.stored_by_nodes(stamp)
+        return self._support.stored_by_nodes(stamp)
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: who asked is not left without an answer."""
-        if self._wish is not None and self._node.coordinator is None:
+        if self._wish is not None and self._leadership.coordinator is None:
             self._answer(False, "the coordinator was lost meanwhile: look at `hamgr status`")
         elif self._wish is not None and now >= self._wish.until:
             self._answer(False, "not enough nodes have stored it yet; it is done as soon as they have")
@@ -105,4 +115,4 @@ class Accepting:
     def _answer(self, done: bool, text: str) -> None:
         wish, self._wish = self._wish, None
         if wish is not None:
-            self._node.requests.answer(wish.requester, done, text)
+            self._answers.answer(wish.requester, done, text)

@@ -9,28 +9,60 @@ that is asked again (`Arbitration.confirm`).
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
-from hamgr.core.accepting import counts
+from hamgr.core.agenda import Agenda
+from hamgr.core.catchup import CatchUp
+from hamgr.core.condition import Condition
 from hamgr.core.effects import AskArbiter, Kind
-from hamgr.core.election import Claim, newest
-from hamgr.core.membership import microseconds
+from hamgr.core.election import Claim, Election, newest
+from hamgr.core.leadership import Leadership
+from hamgr.core.member import Member
+from hamgr.core.membership import Membership, microseconds
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
+from hamgr.core.outbox import Outbox
 from hamgr.core.quorum import arbiter_voted
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
-
+from hamgr.core.records import Records
+from hamgr.core.staged import StagedConfigs
+from hamgr.core.this_node import ThisNode
 
 UNREACHED = 30.0
 """Seconds after the start in which the network may come up before it is told that nobody answers."""
 
 
+def counts(state: ClusterState, store: str) -> bool:
+    """May a vote that is kept in this store be counted, by who knows this state?"""
+    return not state.next_arbiter and state.arbiter in ("", store)
+
+
 class Arbitration:
     """What this node knows of the arbiter. detail: why it is lost, or why it refused."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        records: Records,
+        condition: Condition,
+        election: Election,
+        member: Member,
+        leadership: Leadership,
+        staged: StagedConfigs,
+        catchup: CatchUp,
+        membership: Membership,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._records = records
+        self._condition = condition
+        self._election = election
+        self._member = member
+        self._leadership = leadership
+        self._staged = staged
+        self._catchup = catchup
+        self._membership = membership
         self.said: ArbiterAnswer | None = None
         """Its last answer, be it the cluster's arbiter or another one."""
         self.where = ""
@@ -50,7 +82,7 @@ class Arbitration:
     @property
     def answer(self) -> ArbiterAnswer | None:
         """The last answer of the cluster's arbiter, as far as we know which one that is."""
-        return self.answer_for(newest(self._node.stored, self._node.voting.merged))
+        return self.answer_for(newest(self._records.state, self._election.merged))
 
     def answer_for(self, state: ClusterState) -> ArbiterAnswer | None:
         """The last answer, if it counts for who knows this state."""
@@ -58,10 +90,9 @@ class Arbitration:
         return said if said is not None and counts(state, said.store) else None
 
     def usable(self, now: float) -> bool:
-        node = self._node
         if not self.connected or self.answer is None:
             return False
-        return self.answer.voter and now - self.answered_at < node.spec.timing.deadtime
+        return self.answer.voter and now - self.answered_at < self._me.spec.timing.deadtime
 
     @property
     def _vote_seen(self) -> int:
@@ -73,23 +104,22 @@ class Arbitration:
 
     @property
     def _store(self) -> str:
-        return self._node.stored.next_arbiter or self._node.stored.arbiter
+        return self._records.state.next_arbiter or self._records.state.arbiter
 
     def why(self, epoch: int) -> str:
         """Why we got its vote of this epoch; "" if we did not, or it did not say."""
         return self.granted[1] if self.granted[0] == epoch else ""
 
     def report(self, now: float) -> None:
-        node = self._node
-        if not node.spec.arbiter:
+        if not self._me.spec.arbiter:
             return
         self._asked_us = microseconds(now)
-        election = node.election
+        election = self._election
         claim = election.claim
         state = ClusterState()
-        if self.said is None or not self.connected or self.said.stored < node.stored.stamp:
-            state = node.stored
-        node.urgent.append(
+        if self.said is None or not self.connected or self.said.stored < self._records.state.stamp:
+            state = self._records.state
+        self._outbox.at_once(
             AskArbiter(
                 ArbiterReport(
                     sent_us=self._asked_us,
@@ -98,47 +128,48 @@ class Arbitration:
                     initialised=election.initialised,
                     claim=claim.epoch if claim is not None and claim.arbiter_asked else 0,
                     alive=tuple(
-                        name for name in node.spec.names if name == node.name or node.membership.peers[name].heard
+                        name
+                        for name in self._me.spec.names
+                        if name == self._me.name or self._membership.peers[name].heard
                     ),
-                    health=node.health,
-                    load=node.member.load,
+                    health=self._condition.health,
+                    load=self._member.load,
                     state=state,
-                    nodes=node.spec.names,
-                    tie_breaker=node.spec.tie_breaker,
-                    deadtime=node.spec.timing.deadtime,
-                    settle=node.spec.timing.settle,
+                    nodes=self._me.spec.names,
+                    tie_breaker=self._me.spec.tie_breaker,
+                    deadtime=self._me.spec.timing.deadtime,
+                    settle=self._me.spec.timing.settle,
                     vote_seen=self._vote_seen,
-                    votes=tuple(one.votes for one in node.spec.nodes),
-                    arbiter_votes=node.spec.electorate.arbiter,
+                    votes=tuple(one.votes for one in self._me.spec.nodes),
+                    arbiter_votes=self._me.spec.electorate.arbiter,
                     store=self._store,
-                    stored=node.stored.stamp,
-                    config=node.config,
-                    applied=node.pushing.applied,
+                    stored=self._records.state.stamp,
+                    config=self._me.config,
+                    applied=self._staged.applied,
                 )
             )
         )
 
-    def confirm(self, now: float) -> None:
-        """Ask again at once, if what the arbiter said before may have to count with what a node said since."""
-        node = self._node
-        if not self.connected or node.beat_soon:
+    def confirm(self, now: float, known_to_nodes: Callable[[Stamp], bool]) -> None:
+        """Ask again at once, if what the arbiter said before may have to count with what a node said since.
+
+        known_to_nodes: a majority of the nodes has this cluster state on disk, without any arbiter."""
+        if not self.connected or self._agenda.beats:
             return  # with the heartbeat it is asked as well
-        claim, reign = node.election.claim, node.coordinator
+        claim, reign = self._election.claim, self._leadership.coordinator
         if claim is not None:
             if claim.arbiter_us and claim.newest_us > self._asked_us:
                 self.report(now)
             return
         spoke = any(at > self._asked_us for at in self._spoke())
-        if spoke and reign is not None and not node.stored_by_nodes(reign.state.stamp):
+        if spoke and reign is not None and not known_to_nodes(reign.state.stamp):
             self.report(now)
 
     def _spoke(self) -> list[int]:
         """When each node said last that something is on its disk, or came to ours."""
-        node = self._node
-        return [node.stored_us, *(peer.said_us for peer in node.membership.peers.values())]
+        return [self._records.said_us, *(peer.said_us for peer in self._membership.peers.values())]
 
     def answered(self, now: float, answer: ArbiterAnswer, where: str = "") -> None:
-        node = self._node
         if self.said is not None and answer.echo_us < self.said.echo_us:
             return
         if answer.echo_us > microseconds(now):
@@ -149,8 +180,8 @@ class Arbitration:
         self.answered_at = now
         if not self.connected:
             self.connected = True
-            node.tell(Kind.ARBITER_UP, f"the arbiter answers{f' ({where})' if where else ''}")
-            node.dirty = True
+            self._outbox.tell(Kind.ARBITER_UP, f"the arbiter answers{f' ({where})' if where else ''}")
+            self._agenda.decide_anew()
         self.detail = answer.refused
         self._seen[answer.store] = max(self._seen.get(answer.store, 0), answer.vote_epoch)
         if self.answer is None:
@@ -159,34 +190,32 @@ class Arbitration:
         self._told_foreign = ""
         self._tell_of_the_undead(answer)
         if answer.stored != stored_before or any(since < at <= answer.echo_us for at in self._spoke()):
-            node.dirty = True
-        claim = node.election.claim
-        if claim is not None and arbiter_voted(answer, node.name, claim.epoch):
+            self._agenda.decide_anew()
+        claim = self._election.claim
+        if claim is not None and arbiter_voted(answer, self._me.name, claim.epoch):
             claim.arbiter_us = max(claim.arbiter_us, answer.echo_us)
             self.granted = (claim.epoch, answer.why)
-            node.voting.learns(answer.state)
+            self._catchup.learns(answer.state)
         elif claim is not None and claim.arbiter_asked and answer.refused:
             self._refused(now, claim, answer)
-        elif answer.voter and node.election.initialised:
-            node.later_epoch(now, answer.epoch)
+        elif answer.voter and self._election.initialised:
+            self._leadership.later_epoch(now, answer.epoch)
 
     def _tell_of_the_undead(self, answer: ArbiterAnswer) -> None:
-        node = self._node
-        if node.coordinator is None:
+        if self._leadership.coordinator is None:
             return
         for name in answer.undead:
-            if name in node.spec.names and name not in self._undead:
+            if name in self._me.spec.names and name not in self._undead:
                 text = (
                     f"{name} counts as off, but the arbiter hears from it that it runs groups: its fence device lied,"
                     f" or somebody said `hamgr fence ack {name}` while it was on; switch it off, and check the data"
                 )
-                node.tell(Kind.SPLIT_BRAIN, text, name)
+                self._outbox.tell(Kind.SPLIT_BRAIN, text, name)
         self._undead = answer.undead
 
     def _foreign(self, answer: ArbiterAnswer) -> None:
         """Votes that are kept elsewhere say nothing: two stores could vote for two."""
-        node = self._node
-        state = newest(node.stored, node.voting.merged)
+        state = newest(self._records.state, self._election.merged)
         self.detail = (
             f"{state.next_arbiter} takes the place of {state.arbiter or 'none'}; until that is done no arbiter counts"
             if state.next_arbiter
@@ -195,25 +224,27 @@ class Arbitration:
         )
         if answer.store != self._told_foreign and not state.next_arbiter:
             self._told_foreign = answer.store
-            node.tell(Kind.WARNING, f"the arbiter's vote does not count: {self.detail}", node.name)
+            self._outbox.tell(Kind.WARNING, f"the arbiter's vote does not count: {self.detail}", self._me.name)
 
     def _refused(self, now: float, claim: Claim, answer: ArbiterAnswer) -> None:
-        node = self._node
         if self.refused_epoch != claim.epoch:
             self.refused_epoch = claim.epoch
-            node.tell(Kind.VOTE_REFUSED, f"the arbiter refuses epoch {claim.epoch}: {answer.refused}", node.name)
+            self._outbox.tell(
+                Kind.VOTE_REFUSED, f"the arbiter refuses epoch {claim.epoch}: {answer.refused}", self._me.name
+            )
         if answer.epoch >= claim.epoch:
             # This epoch's vote is gone; a later one is asked for after a pause.
-            node.later_epoch(now, answer.epoch)
-            node.voting.give_up(now)
+            self._leadership.later_epoch(now, answer.epoch)
+            self._election.give_up(now)
 
     def lost(self, now: float, reason: str) -> None:
-        node = self._node
         if self.connected:
-            node.tell(Kind.ARBITER_LOST, f"the arbiter is lost: {reason}")
-            node.dirty = True
-        elif self.said is None and not self._told_unreached and now >= node.started_at + UNREACHED:
+            self._outbox.tell(Kind.ARBITER_LOST, f"the arbiter is lost: {reason}")
+            self._agenda.decide_anew()
+        elif self.said is None and not self._told_unreached and now >= self._me.started_at + UNREACHED:
             self._told_unreached = True
-            node.tell(Kind.ARBITER_LOST, f"the arbiter was never reached since {node.name} started: {reason}")
+            self._outbox.tell(
+                Kind.ARBITER_LOST, f"the arbiter was never reached since {self._me.name} started: {reason}"
+            )
         self.connected = False
         self.detail = reason

@@ -2,65 +2,106 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
+from hamgr.core.agenda import Agenda
+from hamgr.core.arbitration import Arbitration
+from hamgr.core.delivery import Delivery
+from hamgr.core.doubles import Doubles
 from hamgr.core.effects import Kind, Send
-from hamgr.core.membership import Change, Changed, Peer, microseconds
+from hamgr.core.election import Election
+from hamgr.core.leadership import Leadership
+from hamgr.core.leases import Leases
+from hamgr.core.leaving import Leaving
+from hamgr.core.member import Member
+from hamgr.core.membership import Change, Changed, Membership, Peer, microseconds
+from hamgr.core.mesh import Mesh
 from hamgr.core.messages import Heartbeat, Stamp
+from hamgr.core.outbox import Outbox
+from hamgr.core.records import Records
+from hamgr.core.staged import StagedConfigs
 from hamgr.core.status import runs_another
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
+from hamgr.core.this_node import ThisNode
 
 
 class Beats:
     """The heartbeats of one node."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        records: Records,
+        election: Election,
+        member: Member,
+        membership: Membership,
+        mesh: Mesh,
+        delivery: Delivery,
+        leadership: Leadership,
+        staged: StagedConfigs,
+        arbitration: Arbitration,
+        doubles: Doubles,
+        leaving: Leaving,
+        leases: Leases,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._records = records
+        self._election = election
+        self._member = member
+        self._membership = membership
+        self._mesh = mesh
+        self._delivery = delivery
+        self._leadership = leadership
+        self._staged = staged
+        self._arbitration = arbitration
+        self._doubles = doubles
+        self._leaving = leaving
+        self._leases = leases
         self.said_load = 0
         """What we run, as we said last. Of two nodes who runs more shoots first: both must know who that is."""
 
     def heard(self, now: float, link: str, peer: Peer, incarnation: int, beat: Heartbeat) -> None:
         """Take in a heartbeat; who leads, and in which epoch, is learned from it."""
-        node = self._node
         before = peer.heartbeat
-        self.changes(now, node.membership.heartbeat(now, link, peer.name, incarnation, beat))
+        self.changes(now, self._membership.heartbeat(now, link, peer.name, incarnation, beat))
         if peer.heartbeat is not beat or not peer.heard:
             return  # whoever does not hear us leads us nowhere
         if before is None or _substance(before) != _substance(beat):
-            node.dirty = node.mesh.stale = True
-        if (before is None or before.config != beat.config) and runs_another(node.config, beat.config):
-            text = f"{peer.name} runs another configuration file than {node.name}: what they do may not fit together"
-            node.tell(Kind.WARNING, text, peer.name, own=node.config, other=beat.config)
-        election = node.election
+            self._agenda.decide_anew()
+            self._mesh.look_again()
+        if (before is None or before.config != beat.config) and runs_another(self._me.config, beat.config):
+            text = (
+                f"{peer.name} runs another configuration file than {self._me.name}: what they do may not fit together"
+            )
+            self._outbox.tell(Kind.WARNING, text, peer.name, own=self._me.config, other=beat.config)
+        election = self._election
         declares = beat.coordinator == peer.name
         if declares and beat.epoch >= election.epoch:
-            if node.coordinator is not None and beat.epoch == election.epoch:
+            if self._leadership.coordinator is not None and beat.epoch == election.epoch:
                 self._two_coordinators(peer.name, beat.epoch)
-            elif election.follow(peer.name, beat.epoch):
-                node.new_coordinator(now)
+            else:
+                self._leadership.follow(peer.name, beat.epoch)
         elif beat.initialised and beat.epoch > election.epoch:
-            if beat.coordinator or election.following in ("", node.name, peer.name):
-                node.later_epoch(now, beat.epoch)
+            if beat.coordinator or election.following in ("", self._me.name, peer.name):
+                self._leadership.later_epoch(now, beat.epoch)
             # Else it only stands, or stood: that takes us from no coordinator. Ours hears it too, or it can't join.
         elif election.following == peer.name and not declares:
-            node.lose_coordinator(now)
+            self._leadership.lose(now)
 
     def _two_coordinators(self, other: str, epoch: int) -> None:
         """Votes were forged or forgotten (a store was put back from a backup, say). Neither goes on with this epoch."""
-        node = self._node
-        node.tell(
+        self._outbox.tell(
             Kind.WARNING,
-            f"{other} claims to be coordinator of epoch {epoch} as well as {node.name}: a record of votes was lost or"
+            f"{other} claims to be coordinator of epoch {epoch} as well as {self._me.name}:"
+            " a record of votes was lost or"
             " put back; a new epoch is voted",
             other,
         )
-        node.later_epoch(node.now, epoch + 1)
+        self._leadership.later_epoch(self._outbox.now, epoch + 1)
 
     def changes(self, now: float, changes: list[Changed]) -> None:
         """Tell what became of peers and links, and draw the conclusions."""
-        node = self._node
         for changed in changes:
             name = changed.node
             match changed.change:
@@ -68,92 +109,89 @@ class Beats:
                     self._send_to(now, name)
                     continue
                 case Change.DOUBLE | Change.STRANGE:
-                    node.doubles.found(changed.change, name)
+                    self._doubles.found(changed.change, name)
                     continue
                 case Change.UP:
-                    node.leaving.heard.pop(name, None)
-                    node.doubles.is_up(name)
-                    node.tell(Kind.NODE_UP, f"{name} is heard", name)
-                    node.beat_soon = True
+                    self._leaving.heard.pop(name, None)
+                    self._doubles.is_up(name)
+                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
+                    self._agenda.beat_soon()
                 case Change.RESTARTED:
-                    node.leaving.heard.pop(name, None)
-                    node.election.forget_vote(name)
-                    node.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
-                    node.beat_soon = True
-                    if node.election.following == name:
-                        node.lose_coordinator(now)
+                    self._leaving.heard.pop(name, None)
+                    self._election.forget_vote(name)
+                    self._outbox.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
+                    self._agenda.beat_soon()
+                    if self._election.following == name:
+                        self._leadership.lose(now)
                 case Change.SUSPECTED:
                     why = f"nothing heard for {changed.silent_for * 1000:.0f} ms"
                     if changed.cut_off:
-                        why = f"no own link leads to it: {'; '.join(node.membership.own_down.values())}"
+                        why = f"no own link leads to it: {'; '.join(self._membership.own_down.values())}"
                     text = f"{name} is suspected: {why}"
-                    node.tell(Kind.NODE_SUSPECTED, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
+                    self._outbox.tell(Kind.NODE_SUSPECTED, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
                 case Change.TRUSTED:
-                    node.tell(Kind.NODE_UP, f"{name} is heard again", name)
+                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard again", name)
                 case Change.DEAD:
                     why = "it does not hear us" if changed.deaf else "no link hears it"
                     text = f"{name} is dead: {why} for {changed.silent_for * 1000:.0f} ms"
-                    node.tell(Kind.NODE_DEAD, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
-                    node.election.forget_vote(name)
-                    node.beat_soon = True
-                    if node.election.following == name:
-                        node.lose_coordinator(now)
+                    self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
+                    self._election.forget_vote(name)
+                    self._agenda.beat_soon()
+                    if self._election.following == name:
+                        self._leadership.lose(now)
                 case Change.LINK_UP:
-                    node.tell(Kind.LINK_UP, f"link {changed.link} to {name} works", name, link=changed.link)
+                    self._outbox.tell(Kind.LINK_UP, f"link {changed.link} to {name} works", name, link=changed.link)
                     continue
                 case Change.LINK_DOWN:
                     silent = f"{changed.silent_for * 1000:.0f} ms"
                     text = f"link {changed.link} to {name} is down: nothing heard for {silent}"
-                    node.tell(Kind.LINK_DOWN, text, name, link=changed.link)
+                    self._outbox.tell(Kind.LINK_DOWN, text, name, link=changed.link)
                     continue
-            node.dirty = node.mesh.stale = True
+            self._agenda.decide_anew()
+            self._mesh.look_again()
 
     def send(self, now: float) -> None:
         """Say to everybody that we live, and to the arbiter."""
-        node = self._node
-        node.beat_soon = False
-        if node.leaving.until is not None:
+        self._agenda.beats = False
+        if self._leaving.until is not None:
             return
         beat = self._make(now)
         self.said_load = beat.load
-        for name in node.membership.peers:
+        for name in self._membership.peers:
             self._send(now, name, beat)
-        node.arbitration.report(now)
+        self._arbitration.report(now)
 
     def _send(self, now: float, name: str, beat: Heartbeat) -> None:
-        node = self._node
-        for life in node.membership.addressees(now, name):
-            node.urgent.append(Send(name, life, beat, node.delivery.announced(name, life)))
+        for life in self._membership.addressees(now, name):
+            self._outbox.at_once(Send(name, life, beat, self._delivery.announced(name, life)))
 
     def _send_to(self, now: float, name: str) -> None:
-        node = self._node
-        if node.leaving.until is None:
+        if self._leaving.until is None:
             self._send(now, name, self._make(now))
 
     def _make(self, now: float) -> Heartbeat:
-        node = self._node
-        hears = (node.name, *node.membership.alive())
-        following = node.election.following
-        if node.coordinator is not None and now >= node.leases.until:
+        hears = (self._me.name, *self._membership.alive())
+        following = self._election.following
+        if self._leadership.coordinator is not None and now >= self._leases.until:
             following = ""
         return Heartbeat(
             sent_us=microseconds(now),
-            epoch=node.election.epoch,
+            epoch=self._election.epoch,
             coordinator=following,
-            stored=node.stored.stamp,
-            initialised=node.election.initialised,
-            load=node.member.load,
-            leaving=node.leaving.began,
-            echoes=node.membership.echoes(),
-            running=node.member.running,
-            config=node.config,
-            staged=node.pushing.says_staged(),
-            applied=node.pushing.applied,
-            settled=node.coordinator.settled if node.coordinator is not None else Stamp(),
-            hears=() if node.mesh.small else hears,
-            mesh=() if node.mesh.small or len(node.mesh.best) == len(hears) else tuple(sorted(node.mesh.best)),
-            reset_ms=node.leases.reset_ms,
-            machine=node.machine,
+            stored=self._records.state.stamp,
+            initialised=self._election.initialised,
+            load=self._member.load,
+            leaving=self._leaving.began,
+            echoes=self._membership.echoes(),
+            running=self._member.running,
+            config=self._me.config,
+            staged=self._staged.said(),
+            applied=self._staged.applied,
+            settled=self._leadership.coordinator.settled if self._leadership.coordinator is not None else Stamp(),
+            hears=() if self._mesh.small else hears,
+            mesh=() if self._mesh.small or len(self._mesh.best) == len(hears) else tuple(sorted(self._mesh.best)),
+            reset_ms=self._leases.reset_ms,
+            machine=self._me.machine,
         )
 
 

@@ -14,7 +14,6 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 
 from hamgr.core.asking import Asking
 from hamgr.core.capacity import bundles
-from hamgr.core.catchup import missed
 from hamgr.core.circle import Circle, Merits
 from hamgr.core.cluster import ClusterSpec, GroupState
 from hamgr.core.effects import Announce, Effect, Kind
@@ -442,7 +441,7 @@ class Coordinator:
     def outdated(self, node: str) -> bool:
         """It missed the configuration that the cluster runs, or is about to start anew with it."""
         beat = self._membership.peers[node].heartbeat if node != self._me else None
-        return self.own_outdated if node == self._me else beat is not None and missed(beat, self.config)
+        return self.own_outdated if node == self._me else beat is not None and beat.missed(self.config)
 
     def placing_with(self, situation: Situation, targets: dict[str, str], moving: dict[str, str]) -> Placing:
         """A round of placement that begins."""

@@ -7,12 +7,13 @@ does not push epochs forward, and nobody unseats a coordinator that works.
 
 from __future__ import annotations
 
+import random
 from dataclasses import dataclass, field
 
-from hamgr.core.cluster import ClusterSpec
 from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import next_of_everybody
 from hamgr.core.messages import ClusterState
+from hamgr.core.this_node import ThisNode
 
 UNKNOWN_VOTE = "?"
 """The vote of an epoch in which this node may have voted before its state directory was wiped
@@ -49,11 +50,16 @@ class Claim:
 
 
 class Election:
-    """Epoch, vote and candidature of one node."""
+    """Epoch, vote and candidature of one node.
 
-    def __init__(self, spec: ClusterSpec, me: str, epoch: int, voted_for: str, initialised: bool) -> None:
-        self._spec = spec
+    merged: the newest cluster state that our voters know of. lent: the voters whose votes this node has by an
+    operator's word (`hamgr.core.override`), and lender: who gave it."""
+
+    def __init__(self, me: ThisNode, epoch: int, voted_for: str, initialised: bool, state: ClusterState) -> None:
         self._me = me
+        self.merged = state
+        self.lent: frozenset[str] = frozenset()
+        self.lender = ""
         self.epoch = epoch
         self.voted_for = voted_for
         self.initialised = initialised
@@ -91,20 +97,39 @@ class Election:
         In a two_node cluster each node stands in epochs of its own (by its rank, odd or even), since either is a
         quorum alone: so even then no epoch has two coordinators.
         """
-        if not self._spec.two_node:
+        if not self._me.spec.two_node:
             return next_of_everybody(self.epoch)
         epoch = self.epoch + 1
-        while epoch % 2 != self._spec.rank(self._me) % 2:
+        while epoch % 2 != self._me.spec.rank(self._me.name) % 2:
             epoch += 1
         return epoch
 
     def stand(self, now: float, epoch: int = 0) -> Claim:
         """epoch: 0 is the next one."""
         self.epoch = epoch or self.next_epoch()
-        self.voted_for = self._me
+        self.voted_for = self._me.name
         self.following = ""
         self.claim = Claim(self.epoch, now)
         return self.claim
+
+    @property
+    def patience(self) -> float:
+        """Seconds that a candidature is given, and for which others get their turn: by rank, so that two that stand at
+        once are not both over at once."""
+        spec = self._me.spec
+        return (2 + spec.rank(self._me.name)) * spec.timing.keepalive
+
+    def give_up(self, since: float) -> None:
+        """Our candidature was in vain. A keepalive of the pause is left to chance: twice one rank's time may be
+        another's, and two would meet forever. The same events make the same run.
+
+        Two nodes without an arbiter need nobody's vote, and who of them comes first is no matter of chance: the other
+        one is shot.
+        """
+        me = self._me
+        self.claim = None
+        chance = 0.0 if me.spec.two_node else random.Random(f"{me.incarnation} {self.epoch}").random()
+        self.not_before = since + self.patience - chance * me.spec.timing.keepalive
 
     def may_vote(self, candidate: str, epoch: int) -> str:
         """ "" if our vote of this epoch can go to the candidate, else why not."""
@@ -128,7 +153,7 @@ class Election:
     def vote(self, candidate: str, epoch: int) -> None:
         self.observe(epoch)
         self.voted_for = candidate
-        if self.claim is not None and candidate != self._me:
+        if self.claim is not None and candidate != self._me.name:
             self.claim = None
 
 

@@ -11,7 +11,7 @@ from hamgr.core.cluster import ClusterSpec, Mode
 from hamgr.core.events import FenceOutcome
 
 if TYPE_CHECKING:
-    from hamgr.core.requests import Requester
+    from hamgr.core.answers import Requester
 
 
 class PlanState(enum.Enum):

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from hamgr.core.answers import Answers, Requester
 from hamgr.core.cluster import SELECTIONS, ClusterSpec, GroupSpec
+from hamgr.core.condition import Condition
 from hamgr.core.coordinator import Coordinator
 from hamgr.core.events import Verb
 from hamgr.core.foresight import given_up, in_words, kept_from, stopped_by_standby
+from hamgr.core.leadership import Leadership
 from hamgr.core.messages import Forward
 from hamgr.core.moves import Moves, answer_by
+from hamgr.core.outbox import Outbox
 from hamgr.core.placement import candidates_of
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
-    from hamgr.core.requests import Requester
+from hamgr.core.this_node import ThisNode
 
 
 @dataclass(slots=True)
@@ -35,13 +35,18 @@ class _Standby:
 class Handovers:
     """The wishes of operators at the coordinator that concern where groups run."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self, me: ThisNode, outbox: Outbox, condition: Condition, leadership: Leadership, answers: Answers, moves: Moves
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._condition = condition
+        self._leadership = leadership
+        self._answers = answers
+        self.moves = moves
         self._standbys: dict[str, _Standby] = {}
-        self.moves = Moves(node)
 
     def serve_standby(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        node = self._node
         target = forward.node or requester.node
         wanted = forward.verb == Verb.STANDBY.value
         member = coordinator.members.get(target)
@@ -64,20 +69,20 @@ class Handovers:
             return
         if asked is not None:
             self._end(target, False, f"`hamgr {forward.verb} {target}` was said meanwhile")
-        runs = [group.name for group in node.spec.groups if group.enabled and member.may_run(group.name)]
+        runs = [group.name for group in self._me.spec.groups if group.enabled and member.may_run(group.name)]
         leaves = tuple(name for name in runs if wanted and name not in stops and not coordinator.maintenance)
         until = answer_by(now, forward)
         self._standbys[target] = _Standby(wanted, until, [requester], command, leaves, in_words(stops))
-        if target == node.name:
-            node.requests.set_standby(wanted)
+        if target == self._me.name:
+            self._condition.set_standby(wanted)
         else:
-            node.send(target, command)
+            self._outbox.send(target, command)
 
     def _give_up(
         self, until: float, coordinator: Coordinator, requester: Requester, leaving: str, selection: str
     ) -> None:
         """hb_standby local|foreign|failback: hand these groups over, once."""
-        selected = _selected(self._node.spec, selection, leaving, giving=True)
+        selected = _selected(self._me.spec, selection, leaving, giving=True)
         leaves = [group.name for group in selected if coordinator.owner(group.name) == leaving]
         moves, stuck = given_up(coordinator, leaving, leaves)
         if stuck:
@@ -92,7 +97,7 @@ class Handovers:
 
     def settle(self) -> None:
         """Answer those whose node has reported what was asked, or see where its groups go."""
-        coordinator = self._node.coordinator
+        coordinator = self._leadership.coordinator
         for target in list(self._standbys):
             wish = self._standbys[target]
             member = coordinator.members.get(target) if coordinator is not None else None
@@ -115,7 +120,7 @@ class Handovers:
         return True, f"{told}: the cluster chooses its node"
 
     def serve_takeover(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        spec = self._node.spec
+        spec = self._me.spec
         target = forward.node or requester.node
         member = coordinator.members.get(target)
         if coordinator.maintenance:
@@ -164,17 +169,20 @@ class Handovers:
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: repeat what is on its way, and give up what took too long."""
-        node = self._node
         self.moves.pulse(now)
         for target in list(self._standbys):
             wish = self._standbys[target]
-            if now >= wish.until or node.coordinator is None or target not in node.coordinator.members:
+            if (
+                now >= wish.until
+                or self._leadership.coordinator is None
+                or target not in self._leadership.coordinator.members
+            ):
                 self._end(target, False, f"{target} did not answer")
-            elif target != node.name:
-                node.send(target, wish.forward)
+            elif target != self._me.name:
+                self._outbox.send(target, wish.forward)
 
     def _answer(self, requester: Requester, done: bool, text: str) -> None:
-        self._node.requests.answer(requester, done, text)
+        self._answers.answer(requester, done, text)
 
 
 def _selected(spec: ClusterSpec, selection: str, node: str, giving: bool) -> list[GroupSpec]:

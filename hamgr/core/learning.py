@@ -14,26 +14,44 @@ when it was asked after that.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from hamgr.core.accepting import counts
+from hamgr.core.agenda import Agenda
+from hamgr.core.arbitration import Arbitration, counts
+from hamgr.core.catchup import CatchUp
 from hamgr.core.effects import InitialisedRecord, Kind, StateRecord
-from hamgr.core.election import UNKNOWN_VOTE, newest
+from hamgr.core.election import UNKNOWN_VOTE, Election, newest
 from hamgr.core.electorate import ARBITER
-from hamgr.core.membership import microseconds
+from hamgr.core.membership import Membership, microseconds
 from hamgr.core.messages import ClusterState, LearnReply, LearnRequest
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
+from hamgr.core.outbox import Outbox
+from hamgr.core.records import Records
+from hamgr.core.this_node import ThisNode
 
 
 class Learning:
     """What one node learns before it may vote."""
 
-    def __init__(self, node: Node, now: float) -> None:
-        self._node = node
-        keepalive = node.spec.timing.keepalive
-        self._asks_from = now + node.membership.mutual_time + keepalive
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        records: Records,
+        election: Election,
+        membership: Membership,
+        catchup: CatchUp,
+        arbitration: Arbitration,
+        now: float,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._records = records
+        self._election = election
+        self._membership = membership
+        self._catchup = catchup
+        self._arbitration = arbitration
+        keepalive = self._me.spec.timing.keepalive
+        self._asks_from = now + self._membership.mutual_time + keepalive
         """Seconds. A keepalive more than need be: clocks don't run alike."""
         self._told: dict[str, LearnReply] = {}
         self._writes = 0
@@ -41,58 +59,57 @@ class Learning:
 
     def ask(self, now: float) -> None:
         """Once a keepalive."""
-        node = self._node
-        if not node.election.initialised and now >= self._asks_from:
-            for name in node.membership.alive():
-                node.send(name, LearnRequest())
+        if not self._election.initialised and now >= self._asks_from:
+            for name in self._membership.alive():
+                self._outbox.send(name, LearnRequest())
 
     def told(self, now: float, name: str, reply: LearnReply) -> None:
-        if not self._node.election.initialised and now >= self._asks_from:
+        if not self._election.initialised and now >= self._asks_from:
             self._told[name] = reply
 
     def settle(self, now: float) -> None:
         """Vote from now on, if enough have told what they know."""
-        node = self._node
-        if node.election.initialised or self._writes or now < self._asks_from:
+        if self._election.initialised or self._writes or now < self._asks_from:
             return
         told = {*self._told}
-        state = node.stored
-        epoch = node.election.epoch
+        state = self._records.state
+        epoch = self._election.epoch
         for reply in self._told.values():
             state = newest(state, reply.state)
             epoch = max(epoch, reply.epoch, reply.state.stamp.epoch)
         state = self._of_arbiter(state)
-        answer = node.arbitration.answer_for(state)
+        answer = self._arbitration.answer_for(state)
         asked_since = answer is not None and answer.echo_us >= microseconds(self._asks_from)
         if answer is not None and asked_since and answer.voter and answer.stored <= state.stamp:
             told.add(ARBITER)
             epoch = max(epoch, answer.epoch, answer.vote_epoch)
         # By the newest voters that anybody tells of: those who did not, with our own former self, were no quorum.
-        if node.catchup.electorates(state, state.electorates).would_miss(told):
+        if self._catchup.electorates(state, state.electorates).would_miss(told):
             return
-        node.election.observe(epoch)
-        node.election.voted_for = node.election.voted_for or UNKNOWN_VOTE
-        if state.stamp > node.stored.stamp:
-            node.persist(StateRecord(state))
-        node.persist(InitialisedRecord(epoch))
-        self._writes = node.records.serial
+        self._election.observe(epoch)
+        self._election.voted_for = self._election.voted_for or UNKNOWN_VOTE
+        if state.stamp > self._records.state.stamp:
+            self._records.persist(StateRecord(state))
+        self._records.persist(InitialisedRecord(epoch))
+        self._writes = self._records.serial
 
     def _of_arbiter(self, state: ClusterState) -> ClusterState:
         """The newest cluster state, if the arbiter's counts for who knows it."""
-        said = self._node.arbitration.said
+        said = self._arbitration.said
         if said is not None and counts(newest(state, said.state), said.store):
             return newest(state, said.state)
         return state
 
     def written(self, now: float, serial: int) -> None:
         """A record that makes a node a voter is on disk."""
-        node = self._node
         if serial != self._writes:
             return
         self._writes = 0
-        node.election.initialised = True
-        node.tell(Kind.STARTED, f"{node.name} has learned epoch {node.election.epoch} and votes", node.name)
-        node.beat_soon = True
+        self._election.initialised = True
+        self._outbox.tell(
+            Kind.STARTED, f"{self._me.name} has learned epoch {self._election.epoch} and votes", self._me.name
+        )
+        self._agenda.beat_soon()
 
     def unwritten(self, serial: int) -> None:
         """It could not be written: it is tried anew."""

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from hamgr.core.agenda import Agenda
+from hamgr.core.answers import Answers, Requester
 from hamgr.core.coordinator import Coordinator
 from hamgr.core.effects import Kind
+from hamgr.core.election import Election
 from hamgr.core.events import Verb
+from hamgr.core.leadership import Leadership
+from hamgr.core.membership import Membership
 from hamgr.core.messages import Forward
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
-    from hamgr.core.requests import Requester
+from hamgr.core.outbox import Outbox
+from hamgr.core.records import Records
+from hamgr.core.this_node import ThisNode
 
 PATIENCE = 55.0
 """Seconds that the members have to store it: who asked at an older node waits for 60."""
@@ -30,30 +33,47 @@ class _Wish:
 class Maintenance:
     """What operators asked for, as the coordinator carries it out."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        records: Records,
+        election: Election,
+        membership: Membership,
+        leadership: Leadership,
+        answers: Answers,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._records = records
+        self._election = election
+        self._membership = membership
+        self._leadership = leadership
+        self._answers = answers
         self._wish: _Wish | None = None
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         wanted = forward.verb == Verb.MAINTENANCE_ON.value
         lost = [
             peer.name
-            for peer in self._node.membership.peers.values()
+            for peer in self._membership.peers.values()
             if peer.name not in coordinator.members and coordinator.ruling.standing(peer) is None
         ]
         if lost and not wanted:
             names = ", ".join(lost)
             text = f"{names} would be fenced: start hamgrd there first, or say `hamgr fence ack` if it is off"
-            self._node.requests.answer(requester, False, text)
+            self._answers.answer(requester, False, text)
             return
         if coordinator.proposed.version:
-            self._node.requests.answer(requester, False, "a configuration is being pushed: look at `hamgr status`")
+            self._answers.answer(requester, False, "a configuration is being pushed: look at `hamgr status`")
             return
         coordinator.pushing = False
         if wanted != coordinator.maintenance:
             who = forward.operator or "an operator"
             what = "begins: nothing is started, stopped or fenced" if wanted else "ends"
-            self._node.tell(Kind.MAINTENANCE, f"maintenance {what} ({who})", operator=forward.operator)
+            self._outbox.tell(Kind.MAINTENANCE, f"maintenance {what} ({who})", operator=forward.operator)
         coordinator.maintenance = wanted
         if self._wish is None or self._wish.wanted is not wanted:
             self._overtaken(f"meanwhile somebody said `hamgr maintenance {'on' if wanted else 'off'}`")
@@ -66,19 +86,18 @@ class Maintenance:
         coordinator.maintenance = coordinator.pushing = False
         self._overtaken(f"meanwhile the maintenance ended: {why}")
         self._wish = _Wish(False, float("inf"), [])
-        self._node.tell(Kind.MAINTENANCE, f"maintenance ends: {why}")
-        self._node.touch()
+        self._outbox.tell(Kind.MAINTENANCE, f"maintenance ends: {why}")
+        self._agenda.decide_anew()
 
     def settle(self, now: float) -> None:
         """Every member must have stored it. At its end everything is probed anew, under a new epoch: who knows what the
         humans did meanwhile."""
-        node = self._node
-        wish, coordinator = self._wish, node.coordinator
+        wish, coordinator = self._wish, self._leadership.coordinator
         if wish is None or coordinator is None or coordinator.state.maintenance is not wish.wanted:
             return
-        stored = [node.stored.stamp]
+        stored = [self._records.state.stamp]
         for name in coordinator.members:
-            beat = node.membership.peers[name].heartbeat if name != node.name else None
+            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
             if beat is not None:
                 stored.append(beat.stored)
         if min(stored) < coordinator.state.stamp:
@@ -86,11 +105,11 @@ class Maintenance:
         self._wish = None
         self._answer(wish, True, "maintenance is on" if wish.wanted else "maintenance is over")
         if not wish.wanted:
-            node.later_epoch(now, node.election.epoch + 1)
+            self._leadership.later_epoch(now, self._election.epoch + 1)
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: who asked is not left without an answer."""
-        wish, coordinator = self._wish, self._node.coordinator
+        wish, coordinator = self._wish, self._leadership.coordinator
         if wish is not None and (coordinator is None or now >= wish.until):
             # It is still done as soon as every member has stored it, if this node goes on as coordinator.
             self._answer(wish, False, "not every member stored it in time; look at `hamgr status`")
@@ -102,5 +121,5 @@ class Maintenance:
 
     def _answer(self, wish: _Wish, done: bool, text: str) -> None:
         for requester in wish.requesters:
-            self._node.requests.answer(requester, done, text)
+            self._answers.answer(requester, done, text)
         wish.requesters.clear()

@@ -116,9 +116,7 @@ class Member:
     def __init__(self, me: str, groups: tuple[GroupSpec, ...], begun: Collection[str] | None = None) -> None:
         """begun: the groups that hamgr may have started here since the boot; None: any."""
         self.me = me
-        self.groups = {
-            group.name: LocalGroup(group, begun=begun is None or group.name in begun) for group in groups
-        }
+        self.groups = {group.name: LocalGroup(group, begun=begun is None or group.name in begun) for group in groups}
         self.changed = False
         self.may_start = False
         """Set by the node before each step: it holds its lease and is fit to run something."""

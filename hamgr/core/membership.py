@@ -131,9 +131,16 @@ class Membership:
     """The failure detector: `heartbeat` for what comes in, `expire` for the passing of time."""
 
     def __init__(
-        self, me: str, incarnation: int, links: Mapping[str, tuple[str, ...]], timing: Timing, machine: int = 0
+        self,
+        me: str,
+        incarnation: int,
+        links: Mapping[str, tuple[str, ...]],
+        timing: Timing,
+        machine: int = 0,
+        record: Callable[[str], RosterEntry] = RosterEntry,
     ) -> None:
-        """links: each peer with the links that lead to it. machine: ours, as in `Heartbeat`."""
+        """links: each peer with the links that lead to it. machine: ours, as in `Heartbeat`. record: what the newest
+        cluster state says of a node."""
         self.me = me
         self.incarnation = incarnation
         self.machine = machine
@@ -149,8 +156,7 @@ class Membership:
         self.mutual_time = timing.deadtime + 2 * timing.keepalive
         self.quiet_time = min(timing.deadtime, max(timing.warntime, 2 * timing.keepalive))
         """Seconds of silence after which the last life of a machine that has booted is over."""
-        self.record: Callable[[str], RosterEntry] = RosterEntry
-        """What the newest cluster state says of a node."""
+        self.record = record
 
     def alive(self) -> list[str]:
         """The other nodes that are heard and hear us, in configuration order."""

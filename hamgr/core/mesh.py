@@ -115,6 +115,10 @@ class Mesh:
             self.due = self._due_at(now)
         return news
 
+    def look_again(self) -> None:
+        """Somebody says something else than before."""
+        self.stale = True
+
     def _take(self, now: float) -> None:
         present = (self._me, *self._said)
         works = {

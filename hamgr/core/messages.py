@@ -156,6 +156,10 @@ class Heartbeat:
     settled: Stamp = Stamp()
     machine: int = 0
 
+    def missed(self, config: ConfigStamp) -> bool:
+        """Does who says this run an older configuration than this one?"""
+        return self.applied < config.version and self.config != config.digest
+
 
 @dataclass(frozen=True, slots=True)
 class VoteRequest:

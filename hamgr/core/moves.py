@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
+from hamgr.core.agenda import Agenda
+from hamgr.core.answers import Answers, Requester
 from hamgr.core.cluster import GroupState
 from hamgr.core.coordinator import Coordinator
+from hamgr.core.election import Election
+from hamgr.core.leadership import Leadership
 from hamgr.core.messages import Forward
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
-    from hamgr.core.requests import Requester
+from hamgr.core.this_node import ThisNode
 
 BEFORE = 5.0
 """Seconds before the end of his patience, an operator is told what a move waits for. It goes on all the same."""
@@ -42,8 +42,14 @@ class _Move:
 class Moves:
     """The moves of one coordinator that were asked for and have not come to their end."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self, me: ThisNode, agenda: Agenda, election: Election, leadership: Leadership, answers: Answers
+    ) -> None:
+        self._me = me
+        self._agenda = agenda
+        self._election = election
+        self._leadership = leadership
+        self._answers = answers
         self._moves: list[_Move] = []
         self._epoch = 0
         """Of their reign. Who asked puts his request to the next one."""
@@ -52,9 +58,9 @@ class Moves:
         self, until: float, requesters: list[Requester], wanted: dict[str, str], leaving: str = "", said: str = ""
     ) -> None:
         """Answer them when each of these groups runs where it is wanted, or can't; at the latest then."""
-        self._begin(self._node.election.epoch)
+        self._begin(self._election.epoch)
         self._moves.append(_Move(requesters, wanted, until, leaving, said))
-        self._node.touch()
+        self._agenda.decide_anew()
 
     def _begin(self, epoch: int) -> None:
         if epoch != self._epoch:
@@ -90,7 +96,7 @@ class Moves:
 
     def _gone(self, coordinator: Coordinator, group: str) -> list[str]:
         """The groups without which it does not start, and which don't start either, directly or not."""
-        after = self._node.spec.group(group).after
+        after = self._me.spec.group(group).after
         return [one for one in after if not coordinator.targets.get(one) or self._gone(coordinator, one)]
 
     def _hindrance(self, coordinator: Coordinator, group: str, target: str) -> str:
@@ -113,11 +119,11 @@ class Moves:
         told = [f"{', '.join(groups)} {'runs' if len(groups) == 1 else 'run'} on {on}" for on, groups in where.items()]
         text = "; ".join(filter(None, [move.said, *move.fails.values(), *told]))
         for requester in move.requesters:
-            self._node.requests.answer(requester, not move.fails, text)
+            self._answers.answer(requester, not move.fails, text)
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: who asked is not left without an answer."""
-        coordinator = self._node.coordinator
+        coordinator = self._leadership.coordinator
         if coordinator is None:
             self._moves.clear()
             return

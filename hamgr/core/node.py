@@ -7,33 +7,37 @@ the simulator. The order of the effects is part of the interface: see `hamgr.cor
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 
 from hamgr.core.accepting import Accepting
+from hamgr.core.agenda import Agenda
+from hamgr.core.answers import Answers
 from hamgr.core.arbitration import Arbitration
 from hamgr.core.batching import Rounds
 from hamgr.core.beats import Beats
 from hamgr.core.catchup import CatchUp
 from hamgr.core.cluster import ClusterSpec
+from hamgr.core.condition import Condition
 from hamgr.core.coordinator import Coordinator
 from hamgr.core.delivery import Delivery
 from hamgr.core.doubles import Doubles
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
-    Announce,
     Effect,
     Fault,
     FeedWatchdog,
+    FenceRecord,
+    InitialisedRecord,
     Kind,
-    Record,
     Reply,
     SelfFence,
     Send,
     StateRecord,
+    TrialRecord,
+    VoteRecord,
     WakeAt,
 )
 from hamgr.core.election import UNKNOWN_VOTE, Election
-from hamgr.core.electorate import ARBITER, Electorate, Electorates
 from hamgr.core.events import (
     ArbiterAnswered,
     ArbiterLost,
@@ -56,16 +60,17 @@ from hamgr.core.events import (
     Tick,
 )
 from hamgr.core.foresight import without_reserve
+from hamgr.core.handovers import Handovers
+from hamgr.core.leadership import Leadership
 from hamgr.core.learning import Learning
 from hamgr.core.leases import Leases
 from hamgr.core.leaving import Leaving
+from hamgr.core.maintenance import Maintenance
 from hamgr.core.member import Member
 from hamgr.core.membership import Membership, Peer
 from hamgr.core.mesh import Mesh
 from hamgr.core.messages import (
-    Body,
     ClusterState,
-    ConfigStamp,
     Farewell,
     FarewellAck,
     Forward,
@@ -78,21 +83,26 @@ from hamgr.core.messages import (
     Report,
     Resync,
     RetransmitRequest,
-    Stamp,
     Standing,
     ViewUpdate,
     VoteReply,
     VoteRequest,
 )
+from hamgr.core.moves import Moves
+from hamgr.core.outbox import Outbox
 from hamgr.core.override import Override
 from hamgr.core.pushing import Pushing
 from hamgr.core.quorum import FOREVER
 from hamgr.core.records import Records
 from hamgr.core.requests import Requests
 from hamgr.core.shooting import Shooting
+from hamgr.core.staged import StagedConfigs
 from hamgr.core.status import Balance, Status
+from hamgr.core.support import Support
 from hamgr.core.telling import status_of
+from hamgr.core.this_node import ThisNode
 from hamgr.core.undo import Memory
+from hamgr.core.view import View
 from hamgr.core.voters import Voters
 from hamgr.core.voting import Voting
 
@@ -121,76 +131,79 @@ class Node:
         of the hardware; 0 when it is not known. begun: the groups that hamgr may have started here since the boot;
         None: any."""
         assert incarnation > 0, "an incarnation is never 0"
-        self.spec = spec
-        self.name = name
-        self.incarnation = incarnation
-        self.config = config
-        self.machine = machine
-        self.started_at = now
-        self.standby = durable.standby
-        self.stored = _trusted(spec, durable.state)
-        self.stored_us = 0
-        """When that came to the disk, in this life."""
-        self.membership = Membership(
-            name,
-            incarnation,
-            {peer: spec.links_between(name, peer) for peer in spec.names if peer != name},
-            spec.timing,
-            machine,
+        self.me = me = ThisNode(spec, name, incarnation, config, machine, now)
+        self.agenda = agenda = Agenda()
+        links = {peer: spec.links_between(name, peer) for peer in spec.names if peer != name}
+        self.membership = membership = Membership(
+            name, incarnation, links, spec.timing, machine, lambda peer: self.doubles.record(peer)
         )
-        self.doubles = Doubles(self, durable.state)
-        self.membership.record = self.doubles.record
-        self.mesh = Mesh(name, spec.names, spec.timing)
-        self.election = Election(spec, name, *_voted(durable), durable.initialised)
-        self.member = Member(name, spec.groups, begun)
-        self.member.hands_off = self.stored.maintenance
-        self.coordinator: Coordinator | None = None
+        self.mesh = mesh = Mesh(name, spec.names, spec.timing)
+        self.delivery = delivery = Delivery(spec.timing.keepalive)
+        self.outbox = outbox = Outbox(membership.peers, delivery, now)
+        self.records = records = Records(me, outbox, agenda, _trusted(spec, durable.state))
+        self.condition = condition = Condition(me, outbox, agenda, records, durable.standby)
+        self.election = election = Election(me, *_voted(durable), durable.initialised, records.state)
+        self.member = member = Member(name, spec.groups, begun)
+        member.hands_off = records.state.maintenance
+        self.leadership = leadership = Leadership(outbox, agenda, election, member)
+        self.staged = staged = StagedConfigs(me, agenda, records, member, durable)
+        self.catchup = catchup = CatchUp(me, outbox, records, election, membership, leadership, staged)
+        self.arbitration = arbitration = Arbitration(
+            me, outbox, agenda, records, condition, election, member, leadership, staged, catchup, membership
+        )
+        self.support = support = Support(
+            me, outbox, records, election, leadership, membership, arbitration, catchup, staged
+        )
+        self.doubles = doubles = Doubles(me, outbox, agenda, records, membership, leadership, durable.state)
+        self.leaving = leaving = Leaving(me, outbox, agenda, records, election, member, membership, leadership, support)
+        self.leases = leases = Leases(
+            me, outbox, records, election, member, membership, leadership, arbitration, support, leaving, now
+        )
+        self.beats = Beats(
+            me, outbox, agenda, records, election, member, membership, mesh, delivery, leadership, staged, arbitration,
+            doubles, leaving, leases,
+        )  # fmt: skip
+        self.voting = voting = Voting(
+            me, outbox, agenda, records, election, member, membership, mesh, leadership, catchup, arbitration, support,
+            doubles, leaving, leases,
+        )  # fmt: skip
+        self.learning = Learning(me, outbox, agenda, records, election, membership, catchup, arbitration, now)
+        self.view = view = View(me, outbox, records, catchup, leases)
+        self.answers = answers = Answers(me, outbox, membership)
+        self.shooting = shooting = Shooting(
+            me, outbox, agenda, records, election, membership, leadership, answers, view, now
+        )
+        self.override = override = Override(
+            me, outbox, records, election, membership, leadership, catchup, arbitration, support, doubles, leaving,
+            leases, voting, shooting,
+        )  # fmt: skip
+        self.moves = moves = Moves(me, agenda, election, leadership, answers)
+        self.handovers = handovers = Handovers(me, outbox, condition, leadership, answers, moves)
+        self.maintenance = maintenance = Maintenance(
+            me, outbox, agenda, records, election, membership, leadership, answers
+        )
+        self.accepting = accepting = Accepting(me, outbox, agenda, leadership, arbitration, support, answers)
+        self.pushing = pushing = Pushing(
+            me, outbox, agenda, records, membership, leadership, staged, support, leaving, answers, maintenance
+        )
+        self.voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing)
+        self.requests = Requests(
+            me, outbox, agenda, condition, election, member, membership, leadership, support, doubles, leaving,
+            override, shooting, answers, handovers, maintenance, pushing, accepting,
+        )  # fmt: skip
         self.failback_closed: frozenset[str] = frozenset()
-        self.health = 0
-        self.hindrance = ""
-        """The sum of the weights of the ping targets that answer."""
-        self.delivery = Delivery(spec.timing.keepalive)
-        self.requests = Requests(self)
-        self.voting = Voting(self, now)
-        self.arbitration = Arbitration(self)
-        self.accepting = Accepting(self)
-        self.records = Records(self)
-        self.learning = Learning(self, now)
-        self.leaving = Leaving(self)
-        self.pushing = Pushing(self, durable)
-        self.catchup = CatchUp(self)
-        self.voters = Voters(self)
-        self.override = Override(self)
-        self.beats = Beats(self)
-        self.shooting = Shooting(self, now)
         self.condemned = ""
+        """Why nothing is done or said any more; "" while this life goes on."""
         self._resigned_for: set[str] = set()
         """Groups that can't be stopped here, for which we let another node be coordinator."""
-        self.unguarded = ""
-        """Why nothing would end what runs here if this daemon could not."""
-        self.acknowledged: set[str] = set()
-        """Peers that an operator confirmed off before anybody was coordinator (two_node)."""
-        self.leases = Leases(self, now)
-        self.last_order = (0, 0)
         self._next_beat = now
         self._beats = 0
-        self.beat_soon = False
-        self.report_due = False
-        self.dirty = True
         self._reports = Rounds(len(spec.groups))
         self._decisions = Rounds(len(spec.groups))
         self._wake = float("-inf")
         self._fed_until = FOREVER
         self._started = False
         self._unfinished = durable.fences
-        self.out: list[Effect] = []
-        self.urgent: list[Effect] = []
-        """Effects that say nothing which a barrier of this step guards, and must not wait for a slow disk."""
-        self.prompt: list[Effect] = []
-        """Announcements, and starts, stops and probes: a start that waited could be overtaken by a later stop."""
-        self.now = now
-        self._counted: tuple[Electorates, ConfigStamp, int] | None = None
-        self._electorates = Electorates()
 
     # -- the one entry ------------------------------------------------------------------------------------------
 
@@ -221,11 +234,7 @@ class Node:
             return [Reply(event.request, False, f"{self.name} fences itself: {self.condemned}")]
         if self.condemned or (now < self._wake and isinstance(event, PacketReceived) and self._is_copy(now, event)):
             return []
-        out: list[Effect] = []
-        self.out = out
-        self.urgent = []
-        self.prompt = []
-        self.now = now
+        self.outbox.begin(now)
         if not self._started:
             self._begin(now)
         match event:
@@ -241,69 +250,54 @@ class Node:
                 self.shooting.finished(now, event)
             case ResourceReported(group, state, detail, at):
                 self.member.epoch_at = at - now if at else self.member.epoch_at
-                self.member.reported(now, group, state, detail, self.prompt)
+                self.member.reported(now, group, state, detail, self.outbox.prompt)
             case ResourceUnasked(group, reason):
-                self.member.unasked(now, self.leases.until, group, reason, self.prompt)
+                self.member.unasked(now, self.leases.until, group, reason, self.outbox.prompt)
             case OperatorAsked():
                 self.requests.asked(now, event)
             case Paused(duration):
                 self._paused(now, duration)
             case LinkChanged(link, up, reason):
                 kind, what = (Kind.LINK_UP, "works") if up else (Kind.LINK_DOWN, "is down")
-                self.tell(kind, f"own link {link} {what}: {reason}", self.name, link=link)
+                self.outbox.tell(kind, f"own link {link} {what}: {reason}", self.name, link=link)
                 self.beats.changes(now, self.membership.link_changed(link, up, reason))
             case HealthChanged(score, detail, hindrance):
-                self.hindrance = hindrance
-                self._health(score, detail)
+                self.condition.health_changed(score, detail, hindrance)
             case GroupUnready(group, reason, soon):
                 self.member.unready(group, reason, soon)
             case GuardChanged(reason):
-                self.unguarded = reason
-                self.report_due = True
+                self.leases.guard_changed(reason)
+                self.agenda.report_soon()
             case ShutOut(reason):
                 self._condemn(reason)
-                return [*self.urgent, *self.prompt]
+                return self.outbox.effects()
             case ConfigStaged():
-                self.pushing.staged(event)
+                self.staged.staged(event)
             case FailbackClosed(groups):
                 self.failback_closed = groups
-                self.dirty = True
+                self.agenda.decide_anew()
             case Persisted(serial):
                 self.delivery.persisted(serial)
-                self.records.persisted(now, serial)
+                self._written(now, serial)
             case PersistFailed(serial, reason):
-                self.records.failed(now, serial, reason)
+                self._unwritten(now, serial, reason)
         self._settle(now, event)
         self._ask_again(now)
-        self.records.note_barriers(out)
-        self.delivery.end_of_step(out)
-        return [*self.urgent, *self.prompt, *out]
-
-    def tell(self, kind: Kind, text: str, node: str = "", group: str = "", link: str = "", **facts: str) -> None:
-        self.prompt.append(Announce(kind, text, node, group, link, facts))
-
-    def emit(self, effect: Effect) -> None:
-        self.out.append(effect)
-
-    def clean(self, now: float, group: str) -> None:
-        """Forget a group's failures here."""
-        self.member.cleanup(now, group, self.prompt)
-
-    def touch(self) -> None:
-        """Something changed that the coordinator's decisions depend on."""
-        self.dirty = True
+        self.records.note_barriers()
+        self.delivery.end_of_step(self.outbox.ordered)
+        return self.outbox.effects()
 
     def _begin(self, now: float) -> None:
         self._started = True
-        self.tell(Kind.STARTED, f"{self.name} starts in epoch {self.election.epoch}", self.name)
+        self.outbox.tell(Kind.STARTED, f"{self.name} starts in epoch {self.election.epoch}", self.name)
         for fence in self._unfinished:
-            self.tell(
+            self.outbox.tell(
                 Kind.WARNING,
                 f"the fencing of {fence.node} that began before the restart (epoch {fence.epoch}) has no known result;"
                 f" {fence.node} counts as not fenced",
                 fence.node,
             )
-        self.member.new_epoch(self.prompt)
+        self.member.new_epoch(self.outbox.prompt)
 
     # -- packets ------------------------------------------------------------------------------------------------
 
@@ -349,7 +343,7 @@ class Node:
                 self.leaving.acknowledged(peer.name)
             case LearnRequest():
                 if self.election.initialised:
-                    self.send(peer.name, LearnReply(self.election.epoch, self.stored))
+                    self.outbox.send(peer.name, LearnReply(self.election.epoch, self.stored))
             case LearnReply():
                 self.doubles.told(body.state)
                 self.learning.told(now, peer.name, body)
@@ -360,141 +354,109 @@ class Node:
             case _:
                 return
 
-    def send(self, to: str, body: Body) -> None:
-        """A control message to one node (to ourselves: at once)."""
-        peer = self.membership.peers[to]
-        if peer.heard:
-            number = self.delivery.number(to, peer.incarnation, body)
-            self.out.append(Send(to, peer.incarnation, body, number))
-
     def _send_again(self, peer: Peer, missing: tuple[int, ...]) -> None:
         again = self.delivery.again(peer.name, peer.incarnation, missing)
         for number, body in again.messages:
-            self.urgent.append(Send(peer.name, peer.incarnation, body, number))
+            self.outbox.at_once(Send(peer.name, peer.incarnation, body, number))
         if again.resync:
-            self.urgent.append(Send(peer.name, peer.incarnation, Resync(again.resync)))
+            self.outbox.at_once(Send(peer.name, peer.incarnation, Resync(again.resync)))
 
     def _ask_again(self, now: float) -> None:
         for name, life in self._lives().items():
             if missing := self.delivery.due(now, name, life):
-                self.urgent.append(Send(name, life, RetransmitRequest(missing)))
+                self.outbox.at_once(Send(name, life, RetransmitRequest(missing)))
 
     def _lives(self) -> dict[str, int]:
         """The peers that are heard, with their lives."""
         return {peer.name: peer.incarnation for peer in self.membership.peers.values() if peer.heard}
 
-    # -- epochs and coordinators --------------------------------------------------------------------------------
+    # -- records ------------------------------------------------------------------------------------------------
 
-    def later_epoch(self, now: float, epoch: int) -> None:
-        stood = self.election.claim is not None
-        if self.election.observe(epoch):
-            if stood:
-                self.voting.give_up(now)
-            self.vacate(now)
+    def _written(self, now: float, serial: int) -> None:
+        match self.records.written(now, serial):
+            case TrialRecord():
+                if self.records.tried(now):
+                    self.condition.write()  # it may have changed meanwhile
+            case VoteRecord(epoch, candidate):
+                claim = self.election.claim
+                if claim is not None and claim.epoch == epoch and candidate == self.name:
+                    claim.own = True
+            case StateRecord():
+                self.member.leave_alone(self.records.state.maintenance, self.outbox.prompt)
+                self.agenda.beat_soon()
+            case InitialisedRecord():
+                self.learning.written(now, serial)
 
-    def lose_coordinator(self, now: float) -> None:
-        self.election.following = ""
-        self.vacate(now)
-
-    def vacate(self, now: float) -> None:
-        """Nobody is coordinator for us now: orders end, what runs keeps running for the rest of the lease."""
-        self.coordinator = None
-        self.voting.vacant_since = now
-        self.member.void_orders()
-        self.beat_soon = True
-        self.dirty = True
-
-    def new_coordinator(self, now: float) -> None:
-        self.coordinator = None
-        name = self.election.following
-        self.tell(Kind.COORDINATOR, f"{name} is coordinator of epoch {self.election.epoch}", name)
-        if self.last_order[0] != self.election.epoch:
-            self.last_order = (self.election.epoch, 0)
-        self.member.new_epoch(self.prompt)
-        self.beat_soon = True
-        self.dirty = True
+    def _unwritten(self, now: float, serial: int, reason: str) -> None:
+        """The disk fails: this node neither votes nor leads."""
+        for dropped in self.records.failed(now, serial, reason):
+            self.delivery.unwritten(dropped.serial)
+            if isinstance(dropped.record, FenceRecord):
+                self.shooting.unwritten(now, dropped.record, reason)
+            self.learning.unwritten(dropped.serial)
+            for answer in dropped.answers:
+                self.answers.unwritten(answer, reason)
+        self.election.claim = None
+        if self.coordinator is not None:
+            self.leadership.lose(now)
 
     # -- the view, orders and reports ---------------------------------------------------------------------------
 
     def _view_update(self, peer: Peer, state: ClusterState) -> None:
         if peer.name == self.election.following and state.stamp.epoch == self.election.epoch:
-            self.store(state)
+            self.records.store(state)
             # It may have come before we were a member for the coordinator, and nothing was made of it.
-            self.report_due = True
-
-    def store(self, state: ClusterState) -> None:
-        if state.stamp > self.stored_soon.stamp and not self.records.failure:
-            self.persist(StateRecord(state))
-
-    @property
-    def stored_soon(self) -> ClusterState:
-        """What is on the disk when all that is on its way there has come."""
-        pending = [record.state for record in self.records.pending.values() if isinstance(record, StateRecord)]
-        return max([self.stored, *pending], key=lambda state: state.stamp)
+            self.agenda.report_soon()
 
     def _order(self, now: float, sender: str, order: Order) -> None:
         if sender != self.election.following or order.epoch != self.election.epoch:
             return
-        if order.number > self.last_order[1]:
-            self.last_order = (order.epoch, order.number)
+        if order.number > self.leadership.last_order[1]:
+            self.leadership.last_order = (order.epoch, order.number)
             self.member.may_start = self.leases.may_start(now)
-            self.member.order(now, order.run, order.keep, self.prompt)
-        self.report_due = True
+            self.member.order(now, order.run, order.keep, self.outbox.prompt)
+        self.agenda.report_soon()
 
     def _report(self, sender: str, incarnation: int, report: Report) -> None:
         if self.coordinator is not None and self.coordinator.report(sender, incarnation, report):
-            self.dirty = True
+            self.agenda.decide_anew()
 
     def may_mend(self, now: float, group: str) -> bool:
         """Whether what is missing of a running group may be put back at `now` without a new order: it runs here by one,
         the lease holds, and nobody works on the cluster."""
         return not self.condemned and self.leases.may_start(now) and self.member.may_mend(group)
 
-    def _health(self, score: int, detail: str) -> None:
-        if score != self.health:
-            self.health = score
-            self.report_due = True
-            self.tell(Kind.HEALTH, f"the health of {self.name} is {score}: {detail}", self.name, health=str(score))
-
     def _own_report(self) -> Report:
-        unfit = self.unfit or ("it is leaving" if self.leaving.began else "")
+        unfit = self.leases.unfit or ("it is leaving" if self.leaving.began else "")
         return Report(
             self.election.epoch,
-            self.last_order[1],
+            self.leadership.last_order[1],
             self.member.probed,
             self.member.reports(),
-            self.standby,
+            self.condition.standby,
             unfit,
-            self.health,
+            self.condition.health,
         )
 
-    @property
-    def unfit(self) -> str:
-        """Why nothing may be started here; "" when it may. Others count on a watchdog: without it nothing runs."""
-        return self.records.failure or (self.unguarded if self.leases.watched else "")
-
     def _must_report(self, now: float) -> bool:
-        return (self.member.changed or self.report_due) and self._reports.may_begin(now)
+        return (self.member.changed or self.agenda.reports) and self._reports.may_begin(now)
 
     def _send_report(self) -> None:
-        self._reports.begun(self.now)
-        self.report_due = False
+        self._reports.begun(self.outbox.now)
+        self.agenda.reports = False
         self.member.changed = False
         if self.coordinator is not None:
             self._report(self.name, self.incarnation, self._own_report())
         elif self.election.following:
-            self.send(self.election.following, self._own_report())
-
-    def persist(self, record: Record) -> None:
-        self.records.persist(record)
+            self.outbox.send(self.election.following, self._own_report())
 
     def _paused(self, now: float, duration: float) -> None:
-        self.tell(Kind.PAUSED, f"{self.name} did not run for {duration * 1000:.0f} ms", self.name)
+        self.outbox.tell(Kind.PAUSED, f"{self.name} did not run for {duration * 1000:.0f} ms", self.name)
         self.membership.paused(duration, now)
         self.mesh.paused(duration)
         # The votes of before are too old to be counted: their voters may have started anew meanwhile.
         self.election.claim = None
-        self.beat_soon = True
+        self.agenda.beat_soon()
 
     # -- the end of each step -----------------------------------------------------------------------------------
 
@@ -508,13 +470,13 @@ class Node:
             self._pulse(now)
         self.learning.settle(now)
         self.pushing.follow(now)
-        if self.mesh.update(now, self.membership, self.electorate.count):
-            self.dirty = True
+        if self.mesh.update(now, self.membership, self.support.electorate.count):
+            self.agenda.decide_anew()
         for _round in range(MAX_ROUNDS):
             self.override.settle(now)
             self.leases.renew(now)
             self.member.may_start = self.leases.may_start(now)
-            self.member.expire(now, self.prompt)
+            self.member.expire(now, self.outbox.prompt)
             self.leases.without_quorum(now)
             self.voting.elect(now)
             if self._must_report(now):
@@ -523,15 +485,15 @@ class Node:
                 break
         else:
             raise AssertionError(f"step({event!r}) did not settle in {MAX_ROUNDS} rounds")
-        self.pushing.note()
-        self.arbitration.confirm(now)
+        self.staged.note()
+        self.arbitration.confirm(now, self.support.stored_by_nodes)
         if self.leaving.began:
-            self.leaving.go_on(now)
+            self.condemned = self.leaving.go_on(now, self.beats.send)
         self._feed(now, beat_due)
         self._stop_failures(now)
         if self.spec.two_node and self.member.load != self.beats.said_load:
-            self.beat_soon = True
-        if (self.beat_soon or beat_due) and not self.condemned:
+            self.agenda.beat_soon()
+        if (self.agenda.beats or beat_due) and not self.condemned:
             self.beats.send(now)
         self.shooting.write_results()
         self._wake_up(now, event)
@@ -545,7 +507,7 @@ class Node:
                 self._next_beat = now + keepalive
         self._beats += 1
         if self._beats % REPORT_REFRESH == 0:
-            self.report_due = True
+            self.agenda.report_soon()
         self.learning.ask(now)
         if self.election.claim is not None:
             self.voting.ask(now)
@@ -556,11 +518,11 @@ class Node:
                 beat = peer.heartbeat
                 behind = beat is not None and beat.stored < coordinator.state.stamp
                 if peer.name in coordinator.members and behind and not coordinator.alone:
-                    self.send(peer.name, ViewUpdate(coordinator.state))
+                    self.outbox.send(peer.name, ViewUpdate(coordinator.state))
             for name in coordinator.members:
                 coordinator.resend(name, self._send_order)
-            coordinator.tidings.waits(coordinator.waits, self.prompt)
-            self.dirty = True
+            coordinator.tidings.waits(coordinator.waits, self.outbox.prompt)
+            self.agenda.decide_anew()
         self.records.try_again(now)
         self.override.note_known()
         self.doubles.pulse(now)
@@ -581,13 +543,13 @@ class Node:
         if until != self._fed_until or beat_due:
             self._fed_until = until
             self.leases.fed()
-            self.urgent.append(FeedWatchdog(until))
+            self.outbox.at_once(FeedWatchdog(until))
 
     def _send_order(self, node: str, order: Order) -> None:
         if node == self.name:
-            self._order(self.now, self.name, order)
+            self._order(self.outbox.now, self.name, order)
         else:
-            self.send(node, order)
+            self.outbox.send(node, order)
 
     def _coordinate(self, now: float) -> bool:
         """Let the coordinator decide, if we are it and something changed; True if that changed something again."""
@@ -595,17 +557,17 @@ class Node:
         if coordinator is None:
             return False
         due = now >= self._decisions.due or any(now >= due for due in coordinator.fencing.deadlines())
-        if not self.dirty and not due:
+        if not self.agenda.decides and not due:
             return False
         may_decide = self._decisions.may_begin(now)
-        self.dirty = False
-        self.renew_view(coordinator)
+        self.agenda.decides = False
+        self.view.renew(coordinator)
         if coordinator.members[self.name].report is None:
-            self.report_due = True
+            self.agenda.report_soon()
             return self._must_report(now)
-        if not self.voting.authority() or now >= self.leases.until:
-            return self.dirty or self._must_report(now)
-        self.requests.handovers.settle()
+        if not self.support.authority() or now >= self.leases.until:
+            return self.agenda.decides or self._must_report(now)
+        self.handovers.settle()
         if not coordinator.alone:
             self._decide_together(now, coordinator)
         if self.coordinator is not coordinator:
@@ -615,17 +577,17 @@ class Node:
         coordinator.failback_closed = self.failback_closed
         if may_decide:
             self._decisions.begun(now)
-            coordinator.decide(now, self.stored_by_quorum, self._send_order, self.prompt)
-            self.requests.handovers.moves.settle(coordinator)
-            self.dirty = self.dirty or coordinator.asking.unsaid
-        return self.dirty or self._must_report(now)
+            coordinator.decide(now, self.support.stored_by_quorum, self._send_order, self.outbox.prompt)
+            self.moves.settle(coordinator)
+            self.agenda.decides = self.agenda.decides or coordinator.asking.unsaid
+        return self.agenda.decides or self._must_report(now)
 
     def _decide_together(self, now: float, coordinator: Coordinator) -> None:
         """What only a quorum decides."""
-        if coordinator.settled < coordinator.state.stamp and self.stored_by_quorum(coordinator.state.stamp):
+        if coordinator.settled < coordinator.state.stamp and self.support.stored_by_quorum(coordinator.state.stamp):
             coordinator.settled = coordinator.state.stamp
         self.accepting.settle(coordinator)
-        self.requests.maintenance.settle(now)
+        self.maintenance.settle(now)
         if self.coordinator is not coordinator:
             return
         self.pushing.settle(now, coordinator)
@@ -633,68 +595,20 @@ class Node:
         if not coordinator.maintenance:
             self._give_way(now, coordinator)
 
-    def enough(self, some: Collection[str]) -> bool:
-        """These are a quorum, with the arbiter if it answers."""
-        return self.electorates.is_quorum({*some, ARBITER} if self.arbitration.usable(self.now) else some)
-
     def _give_way(self, now: float, coordinator: Coordinator) -> None:
         """See who goes on if not all hear each other. Those who do better without us get a coordinator of their own."""
-        count = self.electorate.count
-        better = coordinator.draw_circle(now, self.mesh, count, self.enough, self.member.load, self.prompt)
+        count = self.support.electorate.count
+        better = coordinator.draw_circle(
+            now, self.mesh, count, self.support.enough, self.member.load, self.outbox.prompt
+        )
         if not better:
             return
         self.mesh.yielded = better
         names = ", ".join(name for name in self.spec.names if name in better)
         text = f"{self.name} gives up to be coordinator: {names} all hear each other, and it does not hear them all"
-        self.tell(Kind.NODE_OUTSIDE, text, self.name)
-        self.lose_coordinator(now)
-        self.voting.give_up(now + self.spec.timing.deadtime)
-
-    def renew_view(self, coordinator: Coordinator) -> None:
-        """Take in who came and went; a new cluster state goes to our disk and to every member."""
-        coordinator.own_stored, coordinator.own_reset_ms = self.stored.stamp, self.leases.reset_ms
-        coordinator.own_outdated = self.catchup.outdated(coordinator.config)
-        news = coordinator.update_view(self.now, self.prompt)
-        if coordinator.alone:
-            return
-        if news:
-            self.store(coordinator.state)
-        for name in coordinator.members if news else coordinator.joined:
-            if name != self.name:
-                self.send(name, ViewUpdate(coordinator.state))
-
-    def stored_by_quorum(self, stamp: Stamp) -> bool:
-        alone = self.coordinator is not None and self.coordinator.alone
-        return alone or self.electorates.is_quorum(self.who_stored(stamp))
-
-    def stored_by_nodes(self, stamp: Stamp) -> bool:
-        """Nodes that are a quorum without any arbiter have this cluster state, or a newer one, on disk."""
-        return self.electorates.is_quorum(self.who_stored(stamp) - {ARBITER})
-
-    def known_to_quorum(self) -> bool:
-        """A quorum has the cluster state that is on disk here, or what the same coordinator made of it, and had that
-        before it voted for another: whoever is elected later knows what was in it."""
-        own = self.stored.stamp
-        known = self._voters_with(lambda epoch, stored: epoch == stored.epoch == own.epoch and stored >= own)
-        return self.electorates.is_quorum(known)
-
-    def who_stored(self, stamp: Stamp) -> set[str]:
-        """The voters, and others, that have this cluster state or a newer one on disk, and said so."""
-        return self._voters_with(lambda _epoch, stored: stored >= stamp)
-
-    def _voters_with(self, wanted: Callable[[int, Stamp], bool]) -> set[str]:
-        """wanted: of the epoch in which a voter is, and of the cluster state on its disk."""
-        found = {self.name} if wanted(self.election.epoch, self.stored.stamp) else set()
-        said_us = self.stored_us
-        for peer in self.membership.peers.values():
-            beat = peer.heartbeat
-            if peer.heard and beat is not None and beat.initialised and wanted(beat.epoch, beat.stored):
-                found.add(peer.name)
-                said_us = max(said_us, peer.said_us)
-        answer = self.arbitration.answer
-        if answer is None or not answer.voter or answer.echo_us < said_us:
-            return found
-        return found | {ARBITER} if wanted(max(answer.epoch, answer.vote_epoch), answer.stored) else found
+        self.outbox.tell(Kind.NODE_OUTSIDE, text, self.name)
+        self.leadership.lose(now)
+        self.election.give_up(now + self.spec.timing.deadtime)
 
     def _stop_failures(self, now: float) -> None:
         """A stop that failed: the coordinator has us fenced, if that helps. If we are it ourselves, another one must be
@@ -704,20 +618,24 @@ class Node:
             names = ", ".join(failed)
             self._condemn(f"{names} can't be stopped, and no other node is there to fence {self.name}")
         coordinator = self.coordinator
-        costs = set(coordinator.stuck.costs(self.name)) if coordinator is not None and self.authoritative() else set()
+        costs = (
+            set(coordinator.stuck.costs(self.name))
+            if coordinator is not None and self.support.authoritative()
+            else set()
+        )
         if costs - self._resigned_for:
             names = ", ".join(sorted(costs))
             text = f"{self.name} gives up to be coordinator: it can't stop {names}, and others must have it fenced"
-            self.tell(Kind.WARNING, text, self.name)
+            self.outbox.tell(Kind.WARNING, text, self.name)
             self._resigned_for |= costs
-            self.lose_coordinator(now)
-            self.voting.give_up(now + self.spec.timing.deadtime)
+            self.leadership.lose(now)
+            self.election.give_up(now + self.spec.timing.deadtime)
         self._resigned_for &= set(failed)
 
     def _condemn(self, reason: str) -> None:
         """Nothing is done or said any more: what runs here is ended by the guard, and the others take over."""
-        self.tell(Kind.SELF_FENCE, f"{self.name} fences itself: {reason}", self.name)
-        self.urgent.append(SelfFence(reason))
+        self.outbox.tell(Kind.SELF_FENCE, f"{self.name} fences itself: {reason}", self.name)
+        self.outbox.at_once(SelfFence(reason))
         self.condemned = reason
 
     def _wake_up(self, now: float, event: Event) -> None:
@@ -741,48 +659,40 @@ class Node:
         wake = max(wake, now)
         if wake != self._wake or isinstance(event, Tick):
             self._wake = wake
-            self.urgent.append(WakeAt(wake))
+            self.outbox.at_once(WakeAt(wake))
+
+    # -- what hosts, and the status, look at --------------------------------------------------------------------
 
     @property
-    def electorates(self) -> Electorates:
-        """Who votes, and who will, as far as this node knows."""
-        state, coordinator = self.stored, self.coordinator
-        recorded = state.electorates if coordinator is None else coordinator.electorates
-        config = state.config
-        known = self._counted
-        if known is None or known[0] is not recorded or known[1] is not config or known[2] != self.pushing.applied:
-            self._counted = (recorded, config, self.pushing.applied)
-            self._electorates = self.catchup.electorates(state, recorded)
-        return self._electorates
+    def spec(self) -> ClusterSpec:
+        return self.me.spec
 
     @property
-    def electorate(self) -> Electorate:
-        """Who votes; for what is told, and not for decisions, in which those to come count too."""
-        return self.electorates.current
+    def name(self) -> str:
+        return self.me.name
+
+    @property
+    def incarnation(self) -> int:
+        return self.me.incarnation
+
+    @property
+    def config(self) -> str:
+        return self.me.config
+
+    @property
+    def coordinator(self) -> Coordinator | None:
+        return self.leadership.coordinator
+
+    @property
+    def stored(self) -> ClusterState:
+        """The cluster state on this node's disk."""
+        return self.records.state
 
     @property
     def role(self) -> str:
         if self.leaving.began:
             return "leaving"
-        if not self.election.initialised:
-            return "learning"
-        if self.coordinator is not None:
-            return "coordinator"
-        return "follower" if self.election.following else "candidate"
-
-    def quorate(self, now: float) -> bool:
-        """It follows a coordinator, or is one, that has a quorum."""
-        return now < self.leases.until and self.election.following != "" and not self.leases.quorum_lost
-
-    def authoritative(self) -> bool:
-        return self.coordinator is not None and self.voting.authority()
-
-    def votes(self) -> int:
-        """The votes that this node sees behind its coordinator: as coordinator those that decide, else those heard."""
-        if self.coordinator is not None:
-            return self.electorate.count(self.voting.deciding_voters())
-        heard = [peer.name for peer in self.membership.peers.values() if peer.heard]
-        return self.electorate.count([self.name, *heard], self.arbitration.usable(self.now))
+        return self.leadership.role if self.election.initialised else "learning"
 
     def status(self, now: float) -> Status:
         """What this node knows now; the coordinator knows most."""
@@ -790,7 +700,7 @@ class Node:
 
     def without_reserve(self) -> dict[str, str]:
         """The groups that no other node could run if their own died now, with the reason, as the coordinator knows."""
-        if self.coordinator is None or not self.authoritative() or self.coordinator.maintenance:
+        if self.coordinator is None or not self.support.authoritative() or self.coordinator.maintenance:
             return {}
         return without_reserve(self.coordinator)
 
@@ -799,7 +709,7 @@ class Node:
         if self.coordinator is None:
             return None
         found = self.coordinator.rebalancing
-        hindrance = found.hindrance() if self.authoritative() else "there is no quorum"
+        hindrance = found.hindrance() if self.support.authoritative() else "there is no quorum"
         return Balance(found.moves(scope), tuple(found.fixed(scope)), hindrance)
 
 

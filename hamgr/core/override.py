@@ -16,25 +16,61 @@ It ends with the first quorum that could be elected without it, and with this li
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
+from hamgr.core.arbitration import Arbitration
+from hamgr.core.catchup import CatchUp
+from hamgr.core.doubles import Doubles
 from hamgr.core.effects import Kind
+from hamgr.core.election import Election
 from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import is_overriding
 from hamgr.core.events import OperatorAsked
+from hamgr.core.leadership import Leadership
+from hamgr.core.leases import Leases
+from hamgr.core.leaving import Leaving
+from hamgr.core.membership import Membership
 from hamgr.core.messages import Standing
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
+from hamgr.core.outbox import Outbox
+from hamgr.core.records import Records
+from hamgr.core.shooting import Shooting
+from hamgr.core.support import Support
+from hamgr.core.this_node import ThisNode
+from hamgr.core.voting import Voting
 
 
 class Override:
-    """lent: the voters whose votes this node has by an operator's word. operator: who gave it."""
+    """The decisions of operators in place of a quorum, at one node."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
-        self.lent: frozenset[str] = frozenset()
-        self.operator = ""
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        records: Records,
+        election: Election,
+        membership: Membership,
+        leadership: Leadership,
+        catchup: CatchUp,
+        arbitration: Arbitration,
+        support: Support,
+        doubles: Doubles,
+        leaving: Leaving,
+        leases: Leases,
+        voting: Voting,
+        shooting: Shooting,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._records = records
+        self._election = election
+        self._membership = membership
+        self._leadership = leadership
+        self._catchup = catchup
+        self._arbitration = arbitration
+        self._support = support
+        self._doubles = doubles
+        self._leaving = leaving
+        self._leases = leases
+        self._voting = voting
+        self._shooting = shooting
         self._named: frozenset[str] = frozenset()
         self._known = False
 
@@ -42,46 +78,45 @@ class Override:
 
     def note_known(self) -> None:
         """A quorum has stored the cluster state that we have, or a later one, and that names this life as a member."""
-        node = self._node
-        if self._known or not node.election.following or is_overriding(node.election.epoch):
+        if self._known or not self._election.following or is_overriding(self._election.epoch):
             return
-        stamp = node.stored.stamp
-        if stamp.epoch != node.election.epoch or not stamp.view:
+        stamp = self._records.state.stamp
+        if stamp.epoch != self._election.epoch or not stamp.view:
             return
-        if node.coordinator is not None:
-            settled = node.voting.authority() and node.stored_by_quorum(stamp)
+        if self._leadership.coordinator is not None:
+            settled = self._support.authority() and self._support.stored_by_quorum(stamp)
         else:
-            beat = node.membership.peers[node.election.following].heartbeat
+            beat = self._membership.peers[self._election.following].heartbeat
             settled = beat is not None and beat.epoch == stamp.epoch and beat.settled >= stamp
         if settled:
-            me = (node.name, node.incarnation, Standing.MEMBER)
-            self._known = any((one.node, one.incarnation, one.standing) == me for one in node.stored.roster)
+            me = (self._me.name, self._me.incarnation, Standing.MEMBER)
+            self._known = any((one.node, one.incarnation, one.standing) == me for one in self._records.state.roster)
 
     def refusal(self, now: float, named: frozenset[str]) -> str:
         """Why it can't be; "" if it can."""
-        node = self._node
-        heard = {node.name, *node.membership.alive()}
-        lost = [name for name in node.spec.names if name not in heard]
-        if node.spec.two_node:
+        heard = {self._me.name, *self._membership.alive()}
+        lost = [name for name in self._me.spec.names if name not in heard]
+        if self._me.spec.two_node:
             return "each of two nodes without an arbiter is a quorum alone: say `hamgr fence ack` of the other one"
-        if node.quorate(now) and not self.lent:
-            return f"there is a quorum: {node.election.following} is coordinator of epoch {node.election.epoch}"
-        if self.lent and node.authoritative():
-            return f"{self.operator} has done so already"
-        if node.records.failure or not node.election.initialised or node.leaving.began:
-            return f"{node.name} can't vote itself: look at `hamgr status`"
-        if node.catchup.outdated(node.stored.config):
-            return f"{node.name} missed the configuration that the cluster runs, and may not know all of its nodes"
-        if node.stored.maintenance:
+        if self._leases.quorate(now) and not self._election.lent:
+            return f"there is a quorum: {self._election.following} is coordinator of epoch {self._election.epoch}"
+        if self._election.lent and self._support.authoritative():
+            return f"{self._election.lender} has done so already"
+        if self._records.failure or not self._election.initialised or self._leaving.began:
+            return f"{self._me.name} can't vote itself: look at `hamgr status`"
+        if self._catchup.outdated(self._records.state.config):
+            return f"{self._me.name} missed the configuration that the cluster runs, and may not know all of its nodes"
+        if self._records.state.maintenance:
             return "a maintenance is on, in which nothing is started anyway; it can't be ended without a quorum"
-        if node.spec.node(node.name).watchdog_timeout is not None:
+        if self._me.spec.node(self._me.name).watchdog_timeout is not None:
             return (
-                f"{node.name} has a watchdog, by which the others count on it to end without a quorum: bring the"
+                f"{self._me.name} has a watchdog, by which the others count on it to end without a quorum: bring the"
                 " others or the arbiter back"
             )
         if not self._known:
             return (
-                f"no quorum knows this life of {node.name}'s daemon as a member, so the others might count it as off"
+                f"no quorum knows this life of {self._me.name}'s daemon as a member,"
+                " so the others might count it as off"
                 " and start its groups: bring one of them or the arbiter back"
             )
         if wrong := sorted(named & heard):
@@ -93,58 +128,57 @@ class Override:
     # -- the operator's word ------------------------------------------------------------------------------------
 
     def asked(self, now: float, event: OperatorAsked) -> tuple[bool, str]:
-        node = self._node
         named = frozenset(event.nodes)
         if refusal := self.refusal(now, named):
             return False, refusal
-        lent = named if node.arbitration.usable(now) or not node.spec.arbiter else named | {ARBITER}
-        reached = self._voters(set(node.membership.alive()))
-        if not node.electorates.is_quorum(reached | lent):
+        lent = named if self._arbitration.usable(now) or not self._me.spec.arbiter else named | {ARBITER}
+        reached = self._voters(set(self._membership.alive()))
+        if not self._support.electorates.is_quorum(reached | lent):
             return False, "even with these votes there is no quorum: the nodes that are heard have to learn the epoch"
         who = event.operator or "an operator"
-        self.lent, self.operator, self._named = lent, who, named
+        self._election.lent, self._election.lender, self._named = lent, who, named
         said = f"{', '.join(sorted(named)) or 'nobody'} {'are' if len(named) > 1 else 'is'} off"
-        text = f"{who} decides in place of {', '.join(sorted(lent))}, and says that {said}: {node.name} goes on alone"
-        node.tell(Kind.QUORUM_OVERRIDE, text, node.name, operator=event.operator)
+        text = (
+            f"{who} decides in place of {', '.join(sorted(lent))}, and says that {said}: {self._me.name} goes on alone"
+        )
+        self._outbox.tell(Kind.QUORUM_OVERRIDE, text, self._me.name, operator=event.operator)
         for name in sorted(named):
-            node.acknowledged.add(name)
-            node.shooting.acknowledge(name, event.operator)
-        node.voting.stand_alone(now)
-        return True, f"{node.name} goes on without a quorum, until there is one; `hamgr status` reminds of it"
+            self._doubles.acknowledge(name)
+            self._shooting.acknowledge(name, event.operator)
+        self._voting.stand_alone(now)
+        return True, f"{self._me.name} goes on without a quorum, until there is one; `hamgr status` reminds of it"
 
     def settle(self, now: float) -> None:
         """Whoever is back has a vote of his own; with a quorum of such votes, or another coordinator, it is over."""
-        node = self._node
-        if not self.lent:
+        if not self._election.lent:
             return
-        epochs = [one.epoch for one in (node.coordinator, node.election.claim) if one is not None]
-        heard = {node.name, *node.membership.alive()}
-        arbiter = {ARBITER} if node.arbitration.usable(now) else set()
+        epochs = [one.epoch for one in (self._leadership.coordinator, self._election.claim) if one is not None]
+        heard = {self._me.name, *self._membership.alive()}
+        arbiter = {ARBITER} if self._arbitration.usable(now) else set()
         why = ""
         if not any(is_overriding(epoch) for epoch in epochs):
             why = "another coordinator, or a later epoch, was heard"
-        elif node.electorates.is_quorum(self._voters(heard) | arbiter):
+        elif self._support.electorates.is_quorum(self._voters(heard) | arbiter):
             why = "there is a quorum again"
-        elif not node.electorates.is_quorum(heard | arbiter | self.lent):
+        elif not self._support.electorates.is_quorum(heard | arbiter | self._election.lent):
             why = "nodes are back that have to learn the epoch"
-        elif self.lent <= heard | arbiter:
+        elif self._election.lent <= heard | arbiter:
             why = "all whose votes were lent are heard again"
         else:
-            self.lent -= heard | arbiter
+            self._election.lent -= heard | arbiter
         if why:
             # What he said was true then; a quorum that was away meanwhile may have let them start anew.
-            node.acknowledged -= self._named
-            self.lent = self._named = frozenset()
-            text = f"the decision of {self.operator} in place of a quorum ends: {why}"
-            node.tell(Kind.QUORUM_OVERRIDE, text, node.name)
+            self._doubles.take_back(self._named)
+            self._election.lent = self._named = frozenset()
+            text = f"the decision of {self._election.lender} in place of a quorum ends: {why}"
+            self._outbox.tell(Kind.QUORUM_OVERRIDE, text, self._me.name)
             if epochs:
-                node.later_epoch(now, node.election.epoch + 1)
+                self._leadership.later_epoch(now, self._election.epoch + 1)
 
     def _voters(self, heard: set[str]) -> set[str]:
-        node = self._node
-        found = {node.name}
-        for name in heard - {node.name}:
-            beat = node.membership.peers[name].heartbeat
+        found = {self._me.name}
+        for name in heard - {self._me.name}:
+            beat = self._membership.peers[name].heartbeat
             if beat is not None and beat.initialised:
                 found.add(name)
         return found

@@ -15,19 +15,22 @@ when it is back (`hamgr.core.catchup`). Two nodes that are each a quorum alone c
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
+from hamgr.core.agenda import Agenda
+from hamgr.core.answers import Answers, Requester
 from hamgr.core.coordinator import Coordinator
-from hamgr.core.durable import Durable
-from hamgr.core.effects import AppliedRecord, Kind
+from hamgr.core.effects import Kind
 from hamgr.core.electorate import ARBITER
-from hamgr.core.events import ConfigStaged
+from hamgr.core.leadership import Leadership
+from hamgr.core.leaving import Leaving
+from hamgr.core.maintenance import Maintenance
+from hamgr.core.membership import Membership, Peer
 from hamgr.core.messages import ConfigStamp, Forward
-
-if TYPE_CHECKING:
-    from hamgr.core.membership import Peer
-    from hamgr.core.node import Node
-    from hamgr.core.requests import Requester
+from hamgr.core.outbox import Outbox
+from hamgr.core.records import Records
+from hamgr.core.staged import StagedConfigs
+from hamgr.core.support import Support
+from hamgr.core.this_node import ThisNode
 
 INHERITED_PATIENCE = 6
 """Deadtimes after which a coordinator withdraws a proposal that it inherited and can't bring to its end."""
@@ -55,12 +58,33 @@ class _Push:
 
 
 class Pushing:
-    """The configurations of one node. applied: the version that its file was last brought to."""
+    """The pushes of one node: as their coordinator, and as one that switches."""
 
-    def __init__(self, node: Node, durable: Durable) -> None:
-        self._node = node
-        self.applied = durable.applied
-        self._staged = {staged.digest: staged.idle for staged in durable.staged}
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        records: Records,
+        membership: Membership,
+        leadership: Leadership,
+        staged: StagedConfigs,
+        support: Support,
+        leaving: Leaving,
+        answers: Answers,
+        maintenance: Maintenance,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._records = records
+        self._membership = membership
+        self._leadership = leadership
+        self._staged = staged
+        self._support = support
+        self._leaving = leaving
+        self._answers = answers
+        self._maintenance = maintenance
         self._push: _Push | None = None
         self._carried = (0, 0.0)
         """The epoch in which we carry on a proposal that we inherited, and until when (seconds)."""
@@ -68,99 +92,65 @@ class Pushing:
 
     # -- every node ---------------------------------------------------------------------------------------------
 
-    def staged(self, event: ConfigStaged) -> None:
-        """A configuration is on disk here, and could be switched to once its idle groups are stopped."""
-        self._staged.pop(event.digest, None)
-        self._staged[event.digest] = event.idle
-        self._node.beat_soon = True
-        self._node.touch()
-
-    def says_staged(self) -> str:
-        """What our heartbeats say: the configuration that is proposed, else the newest one, if it is staged and what it
-        changes is stopped here."""
-        node = self._node
-        digest = node.stored.proposed.digest
-        if digest not in self._staged:
-            digest = next(reversed(self._staged), "")
-        return digest if digest and digest != node.config and not self._active(digest) else ""
-
-    def _active(self, digest: str) -> list[str]:
-        groups = self._node.member.groups
-        return [name for name in self._staged[digest] if name in groups and not groups[name].may_change]
-
     @property
     def removes(self) -> str:
         """The node that a push of ours is to remove; "" for none."""
         return self._push.removed if self._push is not None else ""
 
-    def has(self, digest: str) -> bool:
-        """The text of this configuration is on disk here."""
-        return digest in self._staged
-
-    @property
-    def pending(self) -> bool:
-        """A configuration is committed that this node does not run yet, and it has what it needs for that."""
-        committed = self._node.stored.config
-        return committed.version > self.applied and committed.digest in self._staged
-
     def follow(self, now: float) -> None:
         """Switch to what is committed: end, and start anew with it. The coordinator lets the others store it first."""
-        node = self._node
-        committed = node.stored.config
-        if committed.version <= self.applied or committed.digest == node.config or not self.pending:
+        committed = self._records.state.config
+        if committed.version <= self._staged.applied or committed.digest == self._me.config or not self._staged.pending:
             self._pending_since = None
             return
-        if node.leaving.began:
+        if self._leaving.began:
             return
         if self._pending_since is None:
             self._pending_since = now
-        if node.stored.maintenance and (self._active(committed.digest) or self._leads_others(now)):
+        if self._records.state.maintenance and (self._staged.active(committed.digest) or self._leads_others(now)):
             return
-        node.tell(Kind.CONFIG, f"{node.name} starts anew with configuration {committed.version}", node.name)
-        node.leaving.begin(restart=True)
+        self._outbox.tell(
+            Kind.CONFIG, f"{self._me.name} starts anew with configuration {committed.version}", self._me.name
+        )
+        self._leaving.begin(restart=True)
 
     def _leads_others(self, now: float) -> bool:
         """We are coordinator of somebody who may not have stored the commitment yet."""
-        node, coordinator = self._node, self._node.coordinator
+        coordinator = self._leadership.coordinator
         assert self._pending_since is not None
-        if coordinator is None or now >= self._pending_since + PATIENCE * node.spec.timing.deadtime:
+        if coordinator is None or now >= self._pending_since + PATIENCE * self._me.spec.timing.deadtime:
             return False
         for name in coordinator.members:
-            beat = node.membership.peers[name].heartbeat if name != node.name else None
-            knows = beat is None or beat.stored >= coordinator.state.stamp or beat.config == node.stored.config.digest
+            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
+            knows = (
+                beat is None
+                or beat.stored >= coordinator.state.stamp
+                or beat.config == self._records.state.config.digest
+            )
             if not knows:
                 return True
         return False
 
-    def note(self) -> None:
-        """What runs here is what is committed: write down that there is nothing to be done about it."""
-        node = self._node
-        committed = node.stored.config
-        if committed.version > self.applied and committed.digest == node.config and not node.records.failure:
-            self.applied = committed.version
-            node.persist(AppliedRecord(committed.version))
-            node.beat_soon = True
-
     def waits(self) -> list[str]:
         """What a push waits for, in sentences, as far as this node can tell."""
-        node, state = self._node, self._node.stored
+        state = self._records.state
         if not state.pushing:
             return []
         found = []
-        behind = [node.name] if self.applied < state.config.version else []
-        for peer in node.membership.peers.values():
+        behind = [self._me.name] if self._staged.applied < state.config.version else []
+        for peer in self._membership.peers.values():
             if peer.heard and peer.heartbeat is not None and peer.heartbeat.applied < state.config.version:
                 behind.append(peer.name)
-        active = self._active(state.config.digest) if self.pending else []
+        active = self._staged.active(state.config.digest) if self._staged.pending else []
         if state.proposed.version:
             found.append(self._waits_for_commit())
         elif active:
             found.append(f"configuration {state.config.version}: waits for {', '.join(active)} to be stopped here")
         elif behind:
             found.append(f"configuration {state.config.version}: waits for {', '.join(behind)} to start anew with it")
-        absent = [peer.name for peer in node.membership.peers.values() if not peer.heard]
-        if absent and node.coordinator is not None:
-            absent = self._lost_nodes(node.coordinator)
+        absent = [peer.name for peer in self._membership.peers.values() if not peer.heard]
+        if absent and self._leadership.coordinator is not None:
+            absent = self._lost_nodes(self._leadership.coordinator)
         if absent:
             found.append(
                 f"the end of a push: waits for hamgrd on {', '.join(absent)} (look into its log there, start it);"
@@ -169,24 +159,23 @@ class Pushing:
         return found
 
     def _waits_for_commit(self) -> str:
-        node, coordinator = self._node, self._node.coordinator
-        proposed = node.stored.proposed
+        coordinator = self._leadership.coordinator
+        proposed = self._records.state.proposed
         what = f"a push of configuration {proposed.version}: waits until it is stored and committed"
-        if proposed.removed in node.electorates.voters:
+        if proposed.removed in self._support.electorates.voters:
             what = (
                 f"a push of configuration {proposed.version}: waits for {proposed.removed} to be taken out of the"
                 " voters, which takes a quorum of those who stay"
             )
         what += "; hamgr config withdraw takes it back"
         if coordinator is not None and self._carried[0] == coordinator.epoch:
-            what += f", as happens by itself in {max(0.0, self._carried[1] - node.now):.0f} s"
+            what += f", as happens by itself in {max(0.0, self._carried[1] - self._outbox.now):.0f} s"
         return what
 
     # -- the coordinator ----------------------------------------------------------------------------------------
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        node = self._node
-        known = forward.node in (*node.spec.names, ARBITER)
+        known = forward.node in (*self._me.spec.names, ARBITER)
         added, removed = ("", forward.node) if known else (forward.node, "")
         refusal = ""
         if coordinator.proposed.digest == forward.config != "":
@@ -203,18 +192,18 @@ class Pushing:
         elif self._two_would_part(coordinator, removed):
             refusal = "of two nodes without an arbiter each is a quorum by its own file: both must be there for a push"
         if refusal:
-            node.requests.answer(requester, False, refusal)
+            self._answers.answer(requester, False, refusal)
             return
         if all(self._runs(name, forward.config) for name in coordinator.members):
-            node.requests.answer(requester, True, "every node runs it already")
+            self._answers.answer(requester, True, "every node runs it already")
             return
-        until = now + PATIENCE * node.spec.timing.deadtime
+        until = now + PATIENCE * self._me.spec.timing.deadtime
         self._push = _Push(coordinator.epoch, requester, forward.config, until, added, removed)
-        node.touch()
+        self._agenda.decide_anew()
 
     def _away(self, coordinator: Coordinator) -> list[Peer]:
         """The configured nodes that are no members."""
-        return [peer for peer in self._node.membership.peers.values() if peer.name not in coordinator.members]
+        return [peer for peer in self._membership.peers.values() if peer.name not in coordinator.members]
 
     def _lost_nodes(self, coordinator: Coordinator) -> list[str]:
         """Those of them that may run something."""
@@ -222,7 +211,7 @@ class Pushing:
 
     def _two_would_part(self, coordinator: Coordinator, removed: str) -> bool:
         """Somebody misses it who, with another file, would be or would face a quorum of one."""
-        spec = self._node.spec
+        spec = self._me.spec
         after = [name for name in spec.names if name != removed]
         decides = (spec.arbiter and removed != ARBITER) or spec.auto_tie_breaker not in ("", removed)
         to_two = len(after) == TWO and not decides
@@ -230,19 +219,17 @@ class Pushing:
         return bool(missing) if spec.two_node else to_two and bool(missing - {removed})
 
     def _runs(self, name: str, digest: str) -> bool:
-        node = self._node
-        if name == node.name:
-            return node.config == digest
-        beat = node.membership.peers[name].heartbeat
+        if name == self._me.name:
+            return self._me.config == digest
+        beat = self._membership.peers[name].heartbeat
         return beat is not None and beat.config == digest
 
     def _has(self, name: str, digest: str) -> bool:
-        node = self._node
         if self._runs(name, digest):
             return True
-        if name == node.name:
-            return self.says_staged() == digest
-        beat = node.membership.peers[name].heartbeat
+        if name == self._me.name:
+            return self._staged.said() == digest
+        beat = self._membership.peers[name].heartbeat
         return beat is not None and beat.staged == digest
 
     def settle(self, now: float, coordinator: Coordinator) -> None:
@@ -260,7 +247,6 @@ class Pushing:
             self._end(now, coordinator)
 
     def _propose(self, now: float, coordinator: Coordinator, push: _Push) -> None:
-        node = self._node
         lacking = [name for name in coordinator.members if not self._has(name, push.digest)]
         absent = self._hindered(coordinator, push)
         if absent or now >= push.until:
@@ -269,10 +255,10 @@ class Pushing:
             self._give_back(f"{names} {why}: nothing is changed")
         elif not lacking:
             coordinator.proposed = ConfigStamp(coordinator.config.version + 1, push.digest, push.added, push.removed)
-            push.until = now + PATIENCE * node.spec.timing.deadtime
+            push.until = now + PATIENCE * self._me.spec.timing.deadtime
             coordinator.maintenance = coordinator.pushing = True
-            node.tell(Kind.MAINTENANCE, "maintenance begins: a configuration is pushed")
-            node.touch()
+            self._outbox.tell(Kind.MAINTENANCE, "maintenance begins: a configuration is pushed")
+            self._agenda.decide_anew()
 
     def _hindered(self, coordinator: Coordinator, push: _Push) -> list[str]:
         """Who was lost since the push began, and hinders it."""
@@ -284,10 +270,10 @@ class Pushing:
     def _give_back(self, text: str) -> None:
         push, self._push = self._push, None
         if push is not None:
-            self._node.requests.answer(push.requester, False, text)
+            self._answers.answer(push.requester, False, text)
 
     def _commit(self, now: float, coordinator: Coordinator) -> None:
-        node, push = self._node, self._push
+        push = self._push
         proposed = coordinator.proposed
         if push is not None:
             absent = self._hindered(coordinator, push)
@@ -297,13 +283,13 @@ class Pushing:
                 what = "did not store it in time" if absent or late else "could not be taken out of the voters in time"
                 self._take_back(now, coordinator, f"{', '.join(absent or late or [proposed.removed])} {what}")
                 return
-            ready = not late and node.stored_by_quorum(coordinator.state.stamp)
+            ready = not late and self._support.stored_by_quorum(coordinator.state.stamp)
         else:
-            ready = node.stored_by_quorum(coordinator.state.stamp)
-            if node.spec.two_node:  # where another quorum need not know of it
+            ready = self._support.stored_by_quorum(coordinator.state.stamp)
+            if self._me.spec.two_node:  # where another quorum need not know of it
                 ready = all(
                     self._stored(peer.name, coordinator, "") or coordinator.ruling.standing(peer) is not None
-                    for peer in node.membership.peers.values()
+                    for peer in self._membership.peers.values()
                 )
             if ready and not self._runs_nothing(coordinator, proposed):
                 if now >= self._carried_until(now, coordinator):
@@ -319,18 +305,18 @@ class Pushing:
         if proposed.added:
             coordinator.expect(proposed.added)
         text = f"configuration {proposed.version} ({proposed.digest}) is committed: every node starts anew with it"
-        node.tell(Kind.CONFIG, text, digest=proposed.digest, version=str(proposed.version))
+        self._outbox.tell(Kind.CONFIG, text, digest=proposed.digest, version=str(proposed.version))
         if push is not None:
             self._push = None
-            node.requests.answer(push.requester, True, text)
-        node.touch()
+            self._answers.answer(push.requester, True, text)
+        self._agenda.decide_anew()
 
     def _runs_nothing(self, coordinator: Coordinator, proposed: ConfigStamp) -> bool:
         """Of a node that is removed: afterwards nobody asks it any more. A start may have been on its way when the
         coordinator was lost that proposed this."""
-        if proposed.removed == self._node.name:
+        if proposed.removed == self._me.name:
             return self._has(proposed.removed, proposed.digest)
-        peer = self._node.membership.peers.get(proposed.removed)
+        peer = self._membership.peers.get(proposed.removed)
         if peer is None or coordinator.ruling.standing(peer) is not None:
             return True
         return peer.name in coordinator.members and self._has(peer.name, proposed.digest)
@@ -339,7 +325,6 @@ class Pushing:
 
     def serve_withdrawal(self, coordinator: Coordinator, requester: Requester, forward: Forward, now: float) -> None:
         """An operator takes back a push that is not committed yet."""
-        node = self._node
         who = forward.operator or "an operator"
         proposed = coordinator.proposed
         if self._push is not None and proposed.version:
@@ -350,33 +335,35 @@ class Pushing:
             why = "no configuration is being pushed"
             if coordinator.pushing:
                 why = f"configuration {coordinator.config.version} is committed: push the last one anew (FILE.previous)"
-            node.requests.answer(requester, False, why)
+            self._answers.answer(requester, False, why)
             return
-        elif node.spec.two_node:
+        elif self._me.spec.two_node:
             why = "of two nodes one may have committed it: the other must be there, or be off (hamgr fence ack)"
-            node.requests.answer(requester, False, why)
+            self._answers.answer(requester, False, why)
             return
         elif not self._withdrawn(coordinator):
             self._withdraw(coordinator, f"{who} said so")
-        node.requests.answer(requester, True, "the push is withdrawn: every node keeps, or comes back to, what it ran")
+        self._answers.answer(requester, True, "the push is withdrawn: every node keeps, or comes back to, what it ran")
 
     def _take_back(self, now: float, coordinator: Coordinator, why: str) -> None:
         """Nobody has seen it committed, since only we could have done that."""
         coordinator.proposed = ConfigStamp()
         self._give_back(f"{why}: nothing is changed")
-        self._node.requests.maintenance.end(now, coordinator, "the push is taken back")
-        self._node.touch()
+        self._maintenance.end(now, coordinator, "the push is taken back")
+        self._agenda.decide_anew()
 
     def _withdraw(self, coordinator: Coordinator, why: str) -> None:
         """Its coordinator may have committed it, and switched, before it was lost: a later version undoes that too."""
-        node, given_up = self._node, coordinator.proposed
+        given_up = coordinator.proposed
         coordinator.proposed = ConfigStamp(given_up.version + 1, self._before(coordinator))
         text = f"the push of configuration {given_up.version} ({given_up.digest}) is withdrawn: {why}"
-        node.tell(Kind.CONFIG, text, digest=coordinator.proposed.digest, version=str(coordinator.proposed.version))
-        node.touch()
+        self._outbox.tell(
+            Kind.CONFIG, text, digest=coordinator.proposed.digest, version=str(coordinator.proposed.version)
+        )
+        self._agenda.decide_anew()
 
     def _before(self, coordinator: Coordinator) -> str:
-        return coordinator.config.digest or self._node.config
+        return coordinator.config.digest or self._me.config
 
     def _withdrawn(self, coordinator: Coordinator) -> bool:
         """What is proposed is what was there before."""
@@ -385,37 +372,35 @@ class Pushing:
     def _carried_until(self, now: float, coordinator: Coordinator) -> float:
         """When we withdraw what we inherited."""
         if self._carried[0] != coordinator.epoch:
-            self._carried = (coordinator.epoch, now + INHERITED_PATIENCE * self._node.spec.timing.deadtime)
+            self._carried = (coordinator.epoch, now + INHERITED_PATIENCE * self._me.spec.timing.deadtime)
         return self._carried[1]
 
     # -- who has it ---------------------------------------------------------------------------------------------
 
     def _stored(self, name: str, coordinator: Coordinator, digest: str) -> bool:
         """It has the newest cluster state on disk (and, at that time, still has this configuration staged)."""
-        node = self._node
-        if name == node.name:
-            stored = node.stored.stamp
+        if name == self._me.name:
+            stored = self._records.state.stamp
         else:
-            beat = node.membership.peers[name].heartbeat
+            beat = self._membership.peers[name].heartbeat
             if beat is None or name not in coordinator.members:
                 return False
             stored = beat.stored
         return stored >= coordinator.state.stamp and (not digest or self._has(name, digest))
 
     def _end(self, now: float, coordinator: Coordinator) -> None:
-        node = self._node
         version = coordinator.config.version
         for name in coordinator.members:
-            beat = node.membership.peers[name].heartbeat if name != node.name else None
-            applied = self.applied if name == node.name else (beat.applied if beat is not None else -1)
+            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
+            applied = self._staged.applied if name == self._me.name else (beat.applied if beat is not None else -1)
             if applied < version:
                 return
         if not self._lost_nodes(coordinator):
-            node.requests.maintenance.end(now, coordinator, "the push is over")
+            self._maintenance.end(now, coordinator, "the push is over")
 
     def pulse(self) -> None:
         """Once a keepalive: who asked learns that another coordinator will carry it on, or nobody."""
-        if self._push is not None and self._node.coordinator is None:
+        if self._push is not None and self._leadership.coordinator is None:
             self._lost()
 
     def _lost(self) -> None:

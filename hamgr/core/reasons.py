@@ -51,7 +51,7 @@ def known_here(node: Node, group: GroupSpec) -> tuple[str, ...]:
     if node.stored.maintenance:
         found.append("maintenance: nothing is started or stopped (hamgr maintenance off)")
     refused = refusals(node.name, [node.member.report(group.name)], node.member.groups)
-    here = Candidate(node.name, resting(node.name, node.standby, node.unfit), refused)
+    here = Candidate(node.name, resting(node.name, node.condition.standby, node.leases.unfit), refused)
     if reason := hindrance(group, node.name, here, {}):
         found.append(f"not {node.name}: {reason}")
     return tuple(found)

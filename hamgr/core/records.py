@@ -1,4 +1,4 @@
-"""What a node has on the way to its disk, and what it does when the disk fails.
+"""What a node has on its disk and on the way there, and what it does when the disk fails.
 
 A disk that is nearly full takes one record and not the next. So only a trial with room for any counts as an answer, and
 then nothing may fail for a while: each time that the disk fails soon after it was good, for twice as long.
@@ -6,30 +6,15 @@ then nothing may fail for a while: each time that the disk fails soon after it w
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
 
-from hamgr.core.effects import (
-    Effect,
-    FenceRecord,
-    InitialisedRecord,
-    Kind,
-    Persist,
-    Record,
-    Reply,
-    Send,
-    StandbyRecord,
-    StateRecord,
-    TrialRecord,
-    VoteRecord,
-)
+from hamgr.core.agenda import Agenda
+from hamgr.core.effects import Kind, Persist, Record, Reply, Send, StateRecord, TrialRecord
 from hamgr.core.election import newest
-from hamgr.core.events import FenceOutcome
 from hamgr.core.membership import microseconds
-from hamgr.core.messages import ForwardReply
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
-
+from hamgr.core.messages import ClusterState, ForwardReply
+from hamgr.core.outbox import Outbox
+from hamgr.core.this_node import ThisNode
 
 LONGEST_QUIET = 16
 """Deadtimes without a failure that are asked for at most, before the disk counts as good again."""
@@ -38,117 +23,118 @@ SOON = 16
 """So many times the quiet time that was asked for last, a failure counts as the same one again."""
 
 
-class Records:
-    """The records of one node. failure: why the disk can't be written; "" while it can."""
+@dataclass(frozen=True, slots=True)
+class Unwritten:
+    """A record that is not on disk, with the answers to operators that waited for it."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    serial: int
+    record: Record | None
+    answers: tuple[Reply | Send, ...]
+
+
+class Records:
+    """The records of one node. state: the cluster state on its disk, and said_us: when it came there, in this life.
+    pending: serial -> what is on its way. failure: why the disk can't be written; "" while it can."""
+
+    def __init__(self, me: ThisNode, outbox: Outbox, agenda: Agenda, state: ClusterState) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self.state = state
+        self.said_us = 0
         self.serial = 0
         self.pending: dict[int, Record] = {}
-        self.behind: dict[int, list[int]] = {}
+        self._behind: dict[int, list[int]] = {}
         """Record -> the records of the same step that are dropped when it can't be written."""
-        self.answers: dict[int, list[Reply | Send]] = {}
+        self._answers: dict[int, list[Reply | Send]] = {}
         """Record -> the answers to operators that wait for it."""
         self.failure = ""
-        self.retry_at = float("inf")
+        self._retry_at = float("inf")
         self._quiet = 0.0
         """Seconds without a failure that are asked for."""
         self._good_since = float("inf")
         """When the first trial after the last failure succeeded."""
         self._ok_at = float("-inf")
 
-    def try_again(self, now: float) -> None:
-        """Once a keepalive: see whether a disk that failed can be written again, when it is time for that."""
-        if now >= self.retry_at:
-            self.retry_at = now + self._node.spec.timing.deadtime
-            self.persist(TrialRecord())
-
-    def _tried(self, now: float) -> None:
-        node = self._node
-        self._good_since = min(self._good_since, now)
-        if now < self._good_since + self._quiet:
-            return
-        self.failure = ""
-        self.retry_at = float("inf")
-        self._ok_at = now
-        node.tell(Kind.DISK_OK, f"the state directory of {node.name} can be written again", node.name)
-        node.report_due = True
-        self.persist(StandbyRecord(node.standby))  # it may have changed meanwhile
-
     def persist(self, record: Record) -> None:
-        node = self._node
         self.serial += 1
         self.pending[self.serial] = record
-        node.out.append(Persist(self.serial, record))
+        self._outbox.emit(Persist(self.serial, record))
 
-    def persisted(self, now: float, serial: int) -> None:
-        node = self._node
+    def store(self, state: ClusterState) -> None:
+        """If it is newer than what we have."""
+        if state.stamp > self.state_soon.stamp and not self.failure:
+            self.persist(StateRecord(state))
+
+    @property
+    def state_soon(self) -> ClusterState:
+        """What is on the disk when all that is on its way there has come."""
+        coming = [record.state for record in self.pending.values() if isinstance(record, StateRecord)]
+        return max([self.state, *coming], key=lambda state: state.stamp)
+
+    def written(self, now: float, serial: int) -> Record | None:
+        """This record is on disk."""
         record = self.pending.pop(serial, None)
-        self.behind.pop(serial, None)
-        self.answers.pop(serial, None)
-        match record:
-            case TrialRecord() if self.failure:
-                self._tried(now)
-            case VoteRecord(epoch, candidate):
-                claim = node.election.claim
-                if claim is not None and claim.epoch == epoch and candidate == node.name:
-                    claim.own = True
-            case StateRecord(state):
-                node.stored = newest(node.stored, state)
-                node.stored_us = microseconds(now)
-                node.member.leave_alone(node.stored.maintenance, node.prompt)
-                node.beat_soon = True
-            case InitialisedRecord():
-                node.learning.written(now, serial)
-            case _:
-                pass
-        node.dirty = True
+        self._behind.pop(serial, None)
+        self._answers.pop(serial, None)
+        self._agenda.decide_anew()
+        if isinstance(record, StateRecord):
+            self.state = newest(self.state, record.state)
+            self.said_us = microseconds(now)
+        return record
 
-    def failed(self, now: float, serial: int, reason: str) -> None:
-        node = self._node
-        for dropped in [serial, *self.behind.pop(serial, [])]:
-            self.behind.pop(dropped, None)
-            node.delivery.unwritten(dropped)
-            self._unwritten(now, dropped, reason)
-            for answer in self.answers.pop(dropped, []):
-                node.requests.unwritten(answer, reason)
+    # -- a disk that fails --------------------------------------------------------------------------------------
+
+    def try_again(self, now: float) -> None:
+        """Once a keepalive: see whether a disk that failed can be written again, when it is time for that."""
+        if now >= self._retry_at:
+            self._retry_at = now + self._me.spec.timing.deadtime
+            self.persist(TrialRecord())
+
+    def tried(self, now: float) -> bool:
+        """A trial is on disk. Is the disk good again?"""
         if not self.failure:
-            text = f"the state directory of {node.name} can't be written ({reason}): it neither votes nor runs groups"
-            node.tell(Kind.DISK_FAILED, text, node.name)
-            deadtime = node.spec.timing.deadtime
+            return False
+        self._good_since = min(self._good_since, now)
+        if now < self._good_since + self._quiet:
+            return False
+        self.failure = ""
+        self._retry_at = float("inf")
+        self._ok_at = now
+        name = self._me.name
+        self._outbox.tell(Kind.DISK_OK, f"the state directory of {name} can be written again", name)
+        self._agenda.report_soon()
+        return True
+
+    def failed(self, now: float, serial: int, reason: str) -> list[Unwritten]:
+        """This record can't be written, and so those behind it are not either."""
+        if not self.failure:
+            name, deadtime = self._me.name, self._me.spec.timing.deadtime
+            text = f"the state directory of {name} can't be written ({reason}): it neither votes nor runs groups"
+            self._outbox.tell(Kind.DISK_FAILED, text, name)
             again = now < self._ok_at + SOON * self._quiet
             self._quiet = min(2 * self._quiet, LONGEST_QUIET * deadtime) if again else deadtime
         self._good_since = float("inf")
         self.failure = reason
-        self.retry_at = now + node.spec.timing.deadtime
-        node.election.claim = None
-        if node.coordinator is not None:
-            node.lose_coordinator(now)
-        node.report_due = True
+        self._retry_at = now + self._me.spec.timing.deadtime
+        self._agenda.report_soon()
+        dropped = [serial, *self._behind.pop(serial, [])]
+        for one in dropped:
+            self._behind.pop(one, None)
+        return [Unwritten(one, self.pending.pop(one, None), tuple(self._answers.pop(one, ()))) for one in dropped]
 
-    def _unwritten(self, now: float, serial: int, reason: str) -> None:
-        node = self._node
-        record = self.pending.pop(serial, None)
-        if isinstance(record, FenceRecord) and not record.outcome and node.coordinator is not None:
-            # The barrier kept the agent from starting.
-            plan = node.coordinator.fencing.finished(
-                now, record.fence, record.node, FenceOutcome.FAILED, f"the intent could not be recorded: {reason}"
-            )
-            if plan is not None:
-                node.requests.fence_ended(plan, False)
-        node.learning.unwritten(serial)
-
-    def note_barriers(self, out: list[Effect]) -> None:
+    def note_barriers(self) -> None:
         """When a record can't be written, the host drops what stands behind it, further records included."""
-        serials = [effect.serial for effect in out if isinstance(effect, Persist)]
+        effects = self._outbox.ordered
+        serials = [effect.serial for effect in effects if isinstance(effect, Persist)]
         for index, serial in enumerate(serials):
-            self.behind[serial] = serials[index + 1 :]
+            self._behind[serial] = serials[index + 1 :]
         barrier = 0
-        for effect in out if serials else []:
+        for effect in effects if serials else []:
             if isinstance(effect, Persist):
                 barrier = effect.serial
             elif barrier and (isinstance(effect, Reply) or (isinstance(effect, Send) and _answers(effect))):
-                self.answers.setdefault(barrier, []).append(effect)
+                self._answers.setdefault(barrier, []).append(effect)
 
 
 def _answers(message: Send) -> bool:

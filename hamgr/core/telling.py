@@ -46,32 +46,34 @@ def status_of(node: Node, now: float) -> Status:
         role=node.role,
         epoch=node.election.epoch,
         coordinator=node.election.following,
-        quorate=node.quorate(now),
-        votes=node.votes(),
-        majority=node.electorate.majority,
-        all_votes=node.electorate.votes,
+        quorate=node.leases.quorate(now),
+        votes=node.support.votes(),
+        majority=node.support.electorate.majority,
+        all_votes=node.support.electorate.votes,
         lease_left=node.leases.until - now,
-        standby=node.standby,
+        standby=node.condition.standby,
         arbiter=ArbiterStatus(
             configured=spec.arbiter,
             connected=node.arbitration.connected,
             answered_ago=now - answered if answered > float("-inf") else None,
             voter=node.arbitration.answer is not None and node.arbitration.answer.voter,
             detail=node.arbitration.detail,
-            votes=node.electorate.arbiter,
+            votes=node.support.electorate.arbiter,
             why=node.arbitration.why(node.election.epoch) if node.coordinator is not None else "",
             address=node.arbitration.where,
             store=node.arbitration.said.store if node.arbitration.said is not None else "",
             accepted=node.stored.arbiter,
         ),
-        nodes=tuple(dataclasses.replace(_node(node, name, now), votes=node.electorate.of(name)) for name in spec.names),
+        nodes=tuple(
+            dataclasses.replace(_node(node, name, now), votes=node.support.electorate.of(name)) for name in spec.names
+        ),
         groups=_groups(node),
         fences=_fences(node),
         waits=tuple(_waits(node, now)),
         warnings=(*node.doubles.warnings(now), *_warnings(node)),
         maintenance=node.stored.maintenance,
         override=_override(node),
-        electorate=str(node.electorate),
+        electorate=str(node.support.electorate),
         pushing=node.stored.pushing or node.stored.proposed.version > 0,
     )
 
@@ -81,7 +83,13 @@ def _node(node: Node, name: str, now: float) -> NodeStatus:
     if name == node.name:
         unfit = node.records.failure or ("it is leaving" if node.leaving.began else "")
         return NodeStatus(
-            name, "self", node.incarnation, node.standby, unfit=unfit, health=node.health, config=node.config
+            name,
+            "self",
+            node.incarnation,
+            node.condition.standby,
+            unfit=unfit,
+            health=node.condition.health,
+            config=node.config,
         )
     peer = node.membership.peers[name]
     state = _LIVENESS[peer.liveness]
@@ -196,7 +204,7 @@ def _waits(node: Node, now: float) -> list[str]:
     if not election.initialised:
         found.append(
             "this node has a new or wiped state directory and may not vote until others with"
-            f" {node.electorate.to_learn} votes told it the epoch;"
+            f" {node.support.electorate.to_learn} votes told it the epoch;"
             " only if the whole cluster is new: hamgr init on each node, before the start"
         )
     elif not election.following:
@@ -206,31 +214,31 @@ def _waits(node: Node, now: float) -> list[str]:
             arbiter = ", the arbiter answers" if node.arbitration.connected else ", the arbiter does not answer"
         found.append(
             f"no coordinator: {heard} of {len(node.spec.names)} nodes heard{arbiter};"
-            f" {node.voting.needed()} votes of {node.electorate.votes} are needed"
+            f" {node.voting.needed()} votes of {node.support.electorate.votes} are needed"
         )
         lost = frozenset(peer.name for peer in node.membership.peers.values() if not peer.heard)
-        if lost and not node.quorate(now) and not node.override.refusal(now, lost):
+        if lost and not node.leases.quorate(now) and not node.override.refusal(now, lost):
             found.append(
                 f"or for a human: if {', '.join(sorted(lost))} {'is' if len(lost) == 1 else 'are'} off,"
                 " seen with your own eyes: hamgr quorum override"
             )
-        if node.voting.needed() > node.electorate.majority:
+        if node.voting.needed() > node.support.electorate.majority:
             (peer,) = node.membership.peers
             found.append(f"in a push both nodes decide; if {peer} is off: hamgr fence ack {peer}")
-    elif node.coordinator is not None and not node.authoritative():
+    elif node.coordinator is not None and not node.support.authoritative():
         found.append("too few votes to decide anything until the election is over")
     elif node.coordinator is None:
         found += [f"{election.following} is the coordinator: hamgr status there tells what groups wait for"] * (
-            not node.quorate(now)
+            not node.leases.quorate(now)
         )
     return found
 
 
 def _override(node: Node) -> str:
-    lent = node.override.lent
+    lent = node.election.lent
     if not lent:
         return ""
-    who, lost = node.override.operator, ", ".join(sorted(lent))
+    who, lost = node.election.lender, ", ".join(sorted(lent))
     return f"{node.name} goes on without a quorum: {who} decided in place of {lost}"
 
 
@@ -251,14 +259,14 @@ def _warnings(node: Node) -> list[str]:
             "the arbiter has a new record of this cluster, or an old one, and does not vote before enough nodes have"
             " told it what they know: those that it does not hear must be no quorum with its vote"
         )
-    voters = node.electorates
+    voters = node.support.electorates
     if without := sorted(node.spec.voters - voters.voters):
         found.append(f"{', '.join(without)}: no vote now, until it is back as a member; {voters.current}")
     if voters.coming:
         both = "" if voters.may_be_given_up else "; until that is done a quorum of both is needed"
         found.append(f"the voters are being changed from {voters.current}; to {voters.coming}{both}")
-    if node.hindrance:
-        found.append(f"{node.name} has less health, so that groups keep away from it: {node.hindrance}")
+    if node.condition.hindrance:
+        found.append(f"{node.name} has less health, so that groups keep away from it: {node.condition.hindrance}")
     own_down = node.membership.own_down
     for peer in node.membership.peers.values():
         if peer.heartbeat is not None and runs_another(node.config, peer.heartbeat.config):

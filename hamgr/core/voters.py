@@ -13,15 +13,18 @@ before the push is committed. With `last_man_standing`, neither does a node that
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
+from hamgr.core.agenda import Agenda
+from hamgr.core.arbitration import Arbitration
 from hamgr.core.coordinator import Coordinator
 from hamgr.core.effects import Kind
 from hamgr.core.electorate import ARBITER, Electorate, Electorates
+from hamgr.core.membership import Membership
 from hamgr.core.messages import Standing
-
-if TYPE_CHECKING:
-    from hamgr.core.node import Node
+from hamgr.core.outbox import Outbox
+from hamgr.core.pushing import Pushing
+from hamgr.core.support import Support
+from hamgr.core.this_node import ThisNode
 
 SURELY_OFF = (Standing.FENCED.value, Standing.ACKNOWLEDGED.value)
 
@@ -33,27 +36,41 @@ three."""
 class Voters:
     """The changes of the voters that this node makes as coordinator."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(
+        self,
+        me: ThisNode,
+        outbox: Outbox,
+        agenda: Agenda,
+        membership: Membership,
+        arbitration: Arbitration,
+        support: Support,
+        pushing: Pushing,
+    ) -> None:
+        self._me = me
+        self._outbox = outbox
+        self._agenda = agenda
+        self._membership = membership
+        self._arbitration = arbitration
+        self._support = support
+        self._pushing = pushing
         self._off_since: dict[str, float] = {}
 
     def settle(self, now: float, coordinator: Coordinator) -> None:
         """Begin a change, or end the one that is under way, as soon as it may be done."""
-        node = self._node
-        if node.spec.two_node:
+        if self._me.spec.two_node:
             return
         self._watch(now, coordinator)
         present = coordinator.electorates
-        if coordinator.state.electorates != present or not node.stored_by_quorum(coordinator.state.stamp):
+        if coordinator.state.electorates != present or not self._support.stored_by_quorum(coordinator.state.stamp):
             return
-        deciding = node.voting.deciding_voters()
+        deciding = self._support.deciding_voters()
         if present.coming and not present.coming.is_quorum(deciding):
             if present.may_be_given_up:
                 text = f"the change of the voters is given up, as too few of the new ones are there: {present.current}"
                 self._go_over(coordinator, present.current, text)
             return
         if present.coming:
-            if present.is_agreed(node.who_stored(coordinator.state.stamp)):
+            if present.is_agreed(self._support.who_stored(coordinator.state.stamp)):
                 self._go_over(coordinator, present.coming, f"from now on vote: {present.coming}")
             return
         if coordinator.own_outdated:
@@ -61,26 +78,26 @@ class Voters:
         coming = self._next(coordinator, present.current)
         if coming != present.current and coming.is_quorum(self._behind(coordinator) & deciding):
             coordinator.electorates = Electorates(present.current, coming)
-            node.touch()
+            self._agenda.decide_anew()
 
     def _watch(self, now: float, coordinator: Coordinator) -> None:
         """Since when the nodes are surely off that are."""
         off = [
             peer.name
-            for peer in self._node.membership.peers.values()
+            for peer in self._membership.peers.values()
             if not peer.heard and coordinator.ruling.standing(peer) in SURELY_OFF
         ]
         self._off_since = {name: self._off_since.get(name, now) for name in off}
 
     def _behind(self, coordinator: Coordinator) -> set[str]:
         """Who has stored the newest cluster state, and answers."""
-        found = self._node.who_stored(coordinator.state.stamp)
-        return found if self._node.arbitration.connected else found - {ARBITER}
+        found = self._support.who_stored(coordinator.state.stamp)
+        return found if self._arbitration.connected else found - {ARBITER}
 
     def _go_over(self, coordinator: Coordinator, electorate: Electorate, text: str) -> None:
         coordinator.electorates = Electorates(electorate)
-        self._node.tell(Kind.VOTERS, text, voters=" ".join(sorted(electorate.voters)))
-        self._node.touch()
+        self._outbox.tell(Kind.VOTERS, text, voters=" ".join(sorted(electorate.voters)))
+        self._agenda.decide_anew()
 
     def _next(self, coordinator: Coordinator, current: Electorate) -> Electorate:
         """What to change to: one voter more or less, or other votes for the same ones."""
@@ -88,7 +105,7 @@ class Voters:
 
     def _changes(self, coordinator: Coordinator, current: Electorate) -> Iterator[Electorate]:
         """Who comes goes before who is off: the more votes there are, the more of them may fail."""
-        spec = self._node.spec
+        spec = self._me.spec
         leaving = self._leaving(coordinator) | (current.voters - spec.voters)
         for name in sorted(current.voters & leaving):
             yield spec.electorate_of(current.voters - {name})
@@ -104,30 +121,28 @@ class Voters:
 
     def _leaving(self, coordinator: Coordinator) -> set[str]:
         """Whom a push removes, from the first word of it until everybody runs the new file."""
-        node = self._node
-        leaving = {coordinator.proposed.removed, node.pushing.removes}
-        if coordinator.config.digest != node.config:
+        leaving = {coordinator.proposed.removed, self._pushing.removes}
+        if coordinator.config.digest != self._me.config:
             leaving.add(coordinator.config.removed)
         return leaving
 
     def _may_join(self, coordinator: Coordinator, name: str) -> bool:
-        node = self._node
-        if name == node.name:
+        if name == self._me.name:
             return True
         if name == ARBITER:
-            answer = node.arbitration.answer
-            return node.spec.arbiter and node.arbitration.connected and answer is not None and answer.voter
-        beat = node.membership.peers[name].heartbeat
+            answer = self._arbitration.answer
+            return self._me.spec.arbiter and self._arbitration.connected and answer is not None and answer.voter
+        beat = self._membership.peers[name].heartbeat
         return name in coordinator.members and beat is not None and beat.initialised
 
     def _off(self, current: Electorate) -> list[str]:
         """(last_man_standing) Those who have been off for long enough, the last in the file first."""
-        window = self._node.spec.last_man_standing
+        window = self._me.spec.last_man_standing
         if window is None:
             return []
-        names = [name for name in self._node.spec.names if name in current.voters]
+        names = [name for name in self._me.spec.names if name in current.voters]
         return [
             name
             for name in reversed(names)
-            if name in self._off_since and self._node.now >= self._off_since[name] + window
+            if name in self._off_since and self._outbox.now >= self._off_since[name] + window
         ]

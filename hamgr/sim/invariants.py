@@ -118,7 +118,7 @@ class Checker:
         self.starts += 1
         process = machine.process
         assert process is not None
-        if process.node.pushing.pending:
+        if process.node.staged.pending:
             text = f"{machine.name} starts {group} with a configuration that it knows to be replaced"
             raise Violation("configuration", text)
         self._is_wanted(process, group)
@@ -341,10 +341,10 @@ class Checker:
         voters = {voter for voter in self._world.spec.names if self._votes.get((voter, epoch)) == name}
         if (epoch, name) in self._arbiter_told:
             voters.add(ARBITER)
-        electorates = process.node.electorates
+        electorates = process.node.support.electorates
         if is_overriding(epoch):
             self._is_overriding(process, epoch)
-            voters |= process.node.override.lent
+            voters |= process.node.election.lent
         if not is_quorum(electorates, voters):
             text = f"{name} leads epoch {epoch} by the votes of {', '.join(sorted(voters))}, no quorum of {electorates}"
             raise Violation("fence-quorum", text)
@@ -360,9 +360,9 @@ class Checker:
     def _is_overriding(self, process: Process, epoch: int) -> None:
         """It leads by an operator's word: he gave it, the epoch is its own, and nobody else's vote was lent."""
         node = process.node
-        if not node.override.lent or node.override.operator != OPERATOR:
+        if not node.election.lent or node.election.lender != OPERATOR:
             raise Violation("override", f"{node.name} leads epoch {epoch} without a quorum, and nobody wanted that")
-        if wrong := [name for name in node.override.lent if name in node.membership.alive()]:
+        if wrong := [name for name in node.election.lent if name in node.membership.alive()]:
             raise Violation("override", f"{node.name} has the votes of {', '.join(wrong)}, which it hears")
 
     def _on_disk(self, voter: str) -> Stamp:

@@ -82,7 +82,7 @@ class Process:
             machine.number,
             frozenset(machine.begun),
         )
-        self.born = self.node.started_at
+        self.born = self.node.me.started_at
         machine.lives.add(self.incarnation)
         self.requests = itertools.count(1)
         """Of operators: each life begins anew, as `hamgr.host` does."""

@@ -150,7 +150,7 @@ def _wrong(case: Case, world: World) -> str:
         name
         for name, machine in world.machines.items()
         if (process := machine.process) is not None
-        and process.node.quorate(machine.local_now())
+        and process.node.leases.quorate(machine.local_now())
         and process.node.coordinator is not None
     ]
     if not star:

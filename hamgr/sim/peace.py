@@ -50,7 +50,7 @@ def _encourage(world: World) -> None:
     """The operators take back what keeps groups from running."""
     nodes = [machine.process.node for machine in world.machines.values() if machine.process is not None]
     # What a push began ends by itself, unless a group that it changes was started behind its back.
-    stuck = any(node.pushing.pending and not node.member.all_stopped for node in nodes)
+    stuck = any(node.staged.pending and not node.member.all_stopped for node in nodes)
     if any(node.stored.maintenance and (stuck or not node.stored.pushing) for node in nodes):
         world.operators.ask(Verb.MAINTENANCE_OFF)
     _copy_configuration(world)
@@ -65,7 +65,7 @@ def _encourage(world: World) -> None:
         process = machine.process
         if process is None:
             continue
-        if process.node.standby:
+        if process.node.condition.standby:
             world.operators.ask(Verb.ONLINE, name)
         member = process.node.member
         if member.stop_failed or any(group.barred for group in member.groups.values()):
@@ -146,7 +146,7 @@ def _not_running(world: World) -> list[str]:
             found.append(f"{name} has no daemon")
         elif not machine.process.node.election.following:
             found.append(f"{name} follows no coordinator")
-        elif machine.process.node.override.lent:
+        elif machine.process.node.election.lent:
             found.append(f"{name} still goes on by an override")
         elif {machine.file, machine.process.node.config} != {world.checker.config}:
             found.append(f"{name} does not run the configuration that was committed")

@@ -213,7 +213,7 @@ def _found(world: World, what: str) -> list[str]:
                 if (process := machine.process) is not None
                 and not (process.muted or process.paused)
                 and process.node.coordinator is not None
-                and process.node.quorate(machine.local_now())
+                and process.node.leases.quorate(machine.local_now())
             ]
         case _:
             return world.checker.owners(what)

@@ -89,7 +89,7 @@ class Words:
 
     def _on_standby(self, node: str) -> bool:
         machine = self._world.machines[node]
-        standby = machine.process is not None and machine.process.node.standby
+        standby = machine.process is not None and machine.process.node.condition.standby
         just_now = self._world.engine.now < self._online_at.get(node, float("-inf")) + ON_THE_WAY
         return standby or machine.disk.durable.standby or just_now
 

@@ -185,7 +185,7 @@ class World:
         quorum alone (a tie-breaker)."""
         newest = max((machine.disk.durable.state for machine in self.machines.values()), key=lambda state: state.stamp)
         running = [machine.process.node for machine in self.machines.values() if machine.process is not None]
-        some = [Electorates(), newest.electorates, *(node.electorates for node in running)]
+        some = [Electorates(), newest.electorates, *(node.support.electorates for node in running)]
         return [self.spec.electorates(recorded) for recorded in some]
 
     # -- peace --------------------------------------------------------------------------------------------------

@@ -33,9 +33,7 @@ def sees_our_agents() -> bool:
 
 def pacemaker(*command: str) -> subprocess.CompletedProcess[str]:
     lay = f'mount -t overlay overlay -o lowerdir={SCRIPTS}:/usr/sbin /usr/sbin && exec "$0" "$@"'
-    return subprocess.run(
-        ["unshare", "--mount", "sh", "-c", lay, *command], capture_output=True, text=True, timeout=30
-    )
+    return subprocess.run(["unshare", "--mount", "sh", "-c", lay, *command], capture_output=True, text=True, timeout=30)
 
 
 def validate(**options: str) -> subprocess.CompletedProcess[str]:

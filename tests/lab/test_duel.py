@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.root]
 DUELS = int(os.environ.get("HAMGR_DUELS", "1"))
 """How many of them, one after the other."""
 
-LIMITS = 'fence_limit = 0\nfence_limit_all = 0'
+LIMITS = "fence_limit = 0\nfence_limit_all = 0"
 CLUSTER = f'{LIMITS}\nfence_action = "reboot"\nfence_delay_random = "200ms"'
 
 BOOTED = 4.0

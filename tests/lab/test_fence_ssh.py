@@ -171,9 +171,7 @@ def test_an_address_that_still_answers_keeps_it_from_being_fenced(machines: Lab,
 
 
 @pytest.mark.parametrize("pin", ["line", "fingerprint"])
-def test_another_host_key_is_refused_before_anything_is_said(
-    machines: Lab, agent: Agent, keys: Keys, pin: str
-) -> None:
+def test_another_host_key_is_refused_before_anything_is_said(machines: Lab, agent: Agent, keys: Keys, pin: str) -> None:
     other = {"line": keys.hosts["b"], "fingerprint": keys.fingerprints["b"]}[pin]
     done = agent("off", host_key=other)
     assert done.returncode == 1

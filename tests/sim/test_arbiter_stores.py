@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.core import arbitration
-from hamgr.core.accepting import counts
+from hamgr.core.arbitration import counts
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.events import Verb
 from hamgr.core.messages import ArbiterAnswer, ClusterState

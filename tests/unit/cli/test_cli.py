@@ -97,6 +97,8 @@ def test_a_guard_that_is_missing_is_said_first_and_why() -> None:
     text = render(replace(found, guard=GuardStatus(812)))
     assert text.splitlines()[0] == "office: all is well"
     assert "guard of a  runs (process 812)\n" in text
+
+
 def test_votes_are_shown_with_what_is_needed_and_for_each_node_where_they_differ() -> None:
     found = replace(status("a", GroupState.STARTED), votes=2, majority=2, all_votes=3)
     assert "(2 of 3 votes, 2 needed)" in render(found)

@@ -128,7 +128,7 @@ def test_json_has_every_step_with_its_time(machine: Machine) -> None:
     ("words", "said"),
     [
         (("wbe",), "found group 'wbe', allowed \"web\""),
-        (("web", "dsk"), "found resource 'dsk', allowed \"disk\" or \"web\" or \"check\""),
+        (("web", "dsk"), 'found resource \'dsk\', allowed "disk" or "web" or "check"'),
         (("web", "--node", "b"), "found node 'b', allowed \"a\": where group web may run"),
         (("web",), "asks for a confirmation on a terminal; without one, say --yes"),
     ],

@@ -160,8 +160,7 @@ def test_a_lone_node_waits_for_the_other_until_an_operator_says_that_it_is_off(n
     alone = node.hamgr("standby", "--json")
     assert alone.returncode == 1
     refused = (
-        "no other node could run web: b is not in the view."
-        " To stop what runs all the same: hamgr standby a --force"
+        "no other node could run web: b is not in the view. To stop what runs all the same: hamgr standby a --force"
     )
     assert json.loads(alone.stdout) == {"done": False, "text": refused}
     assert node.hamgr("fence", "b").returncode == 1, "b has no device"

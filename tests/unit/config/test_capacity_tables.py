@@ -49,7 +49,6 @@ def test_groups_are_placed_as_the_cluster_says_unless_they_say_otherwise(tmp_pat
     assert mixed.spec.group("web").placement is Placement.PREFER
 
 
-
 @pytest.mark.parametrize(
     ("group", "says"),
     [

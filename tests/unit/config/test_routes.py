@@ -54,9 +54,7 @@ def test_a_link_stands_for_its_peers(tmp_path: Path) -> None:
 
 def test_one_target_may_be_for_some_nodes_with_ways_of_their_own(tmp_path: Path) -> None:
     text = 'to = "default"\nnodes = ["b"]\nvia = { b = "10.0.0.254" }\nsource = "10.0.0.2"\ntable = 7\nreplace = true'
-    assert read(tmp_path, text) == (
-        RouteConfig("peer", "b", "default", "10.0.0.254", "", "10.0.0.2", 0, 7, True),
-    )
+    assert read(tmp_path, text) == (RouteConfig("peer", "b", "default", "10.0.0.254", "", "10.0.0.2", 0, 7, True),)
 
 
 @pytest.mark.parametrize(

@@ -27,9 +27,9 @@ def node(config: str = "d1", applied: int = 1, **durable: object) -> Node:
 
 
 def test_an_older_file_takes_nobody_out_of_the_voters_and_one_that_was_changed_by_hand_does() -> None:
-    assert node().electorates == THREE
-    assert node(applied=2).electorates.voters == THREE.voters - {"c"}
-    assert node(config="d2").electorates.voters == THREE.voters - {"c"}, "it is what was committed"
+    assert node().support.electorates == THREE
+    assert node(applied=2).support.electorates.voters == THREE.voters - {"c"}
+    assert node(config="d2").support.electorates.voters == THREE.voters - {"c"}, "it is what was committed"
 
 
 def test_who_knows_that_it_missed_a_push_wins_with_no_votes() -> None:
@@ -50,7 +50,7 @@ def test_in_the_middle_of_a_push_it_may_lead_if_it_has_the_text() -> None:
 def test_what_a_voter_knows_is_stored_before_it_is_counted_on() -> None:
     late = node(state=ClusterState())
     assert late.voting.wins({"a", "b"})
-    late.voting.learns(state())
+    late.catchup.learns(state())
     assert [record.state for record in late.records.pending.values()] == [state()]  # type: ignore[union-attr]
     assert not late.voting.wins({"a", "b", "c"})
 

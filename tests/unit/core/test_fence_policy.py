@@ -176,9 +176,7 @@ def test_a_plan_tells_of_every_level_that_was_tried() -> None:
         "fencing failed (level 1: no answer; level 2: login refused), next try in 5.0 s;"
     )
     plan.begin(6.0, 3)
-    assert plan.describe(6.0) == (
-        "fencing at level 1 is under way (level 1: no answer; level 2: login refused)"
-    )
+    assert plan.describe(6.0) == ("fencing at level 1 is under way (level 1: no answer; level 2: login refused)")
     fencing.finished(7.0, 3, "b", FenceOutcome.FAILED, "reads on")
     assert plan.detail == "level 1: reads on; level 2: login refused"
 

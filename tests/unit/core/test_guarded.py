@@ -96,16 +96,16 @@ def test_a_shorter_time_is_said_at_once_and_before_anything_is_started() -> None
 def test_a_node_whose_watchdog_nobody_feeds_is_unfit() -> None:
     node = a_of(watched(ALONE))
     node.step(100.0, GuardChanged("/dev/watchdog: Device or resource busy"))
-    assert node.unfit == "/dev/watchdog: Device or resource busy"
+    assert node.leases.unfit == "/dev/watchdog: Device or resource busy"
     assert not node.leases.may_start(100.0)
     node.step(100.1, GuardChanged(""))
-    assert node.unfit == ""
+    assert node.leases.unfit == ""
 
 
 def test_a_node_without_a_watchdog_goes_on_without_a_guard() -> None:
     node = a_of(ALONE)
     node.step(100.0, GuardChanged("no memory"))
-    assert node.unfit == ""
+    assert node.leases.unfit == ""
 
 
 def said(effects: list[Effect]) -> list[int]:

@@ -87,6 +87,6 @@ def test_with_its_vote_a_node_tells_what_is_on_its_way_to_the_disk_before_it() -
     node = one_of_five()
     hears(node, 0.1)
     hears(node, 0.2)
-    node.store(ClusterState(Stamp(4, 7)))
+    node.records.store(ClusterState(Stamp(4, 7)))
     (reply,) = replies(says(node, 0.3, "b", VoteRequest(5)))
     assert (reply.granted, reply.state.stamp) == (True, Stamp(4, 7))
