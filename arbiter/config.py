@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from arbiter import etcdconfig
-from arbiter.etcdconfig import EtcdConfig
+from arbiter.etcd import config as etcdconfig
+from arbiter.etcd.config import EtcdConfig
 from hamgr.config.addresses import check_address, check_name
 from hamgr.config.model import DEFAULT_ARBITER_PORT, DEFAULT_ARBITER_TLS_PORT, DEFAULT_JOIN_PORT
 from hamgr.config.problems import ConfigError, Problem, describe
@@ -137,7 +137,7 @@ def load_all_keys(config: ArbiterConfig) -> dict[str, Keys]:
     keys: dict[str, Keys] = {}
     problems: list[Problem] = []
     if config.etcd is not None:
-        from arbiter import etcdfiles
+        from arbiter.etcd import credentials as etcdfiles
 
         problems += etcdfiles.problems(config.etcd, config.path)
     for cluster, path in config.key_files.items():

@@ -9,7 +9,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from arbiter.explanations import Explanation, read
-from arbiter.store import StoreError
+from arbiter.votes.store import StoreError
 
 
 def kept(state_dir: Path, cluster: str) -> list[Explanation]:

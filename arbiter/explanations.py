@@ -17,9 +17,9 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from arbiter.decide import Explain, NodeView
-from arbiter.store import StoreError
-from hamgr.private import private_file
+from arbiter.votes.store import StoreError
+from hamgr.core.tiebreak.decide import Explain, NodeView
+from hamgr.machine.files import private_file
 
 log = logging.getLogger("hamgr-arbiter")
 

@@ -7,18 +7,18 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from arbiter.config import ArbiterConfig
-from arbiter.registry import DATABASE, Registry
-from arbiter.store import SqliteStore
+from arbiter.enrolment.registry import DATABASE, Registry
+from arbiter.votes.store import SqliteStore
 
 if TYPE_CHECKING:
-    from arbiter.etcdbooks import EtcdBooks
+    from arbiter.etcd.records import EtcdBooks
 
 
 def registry_of(config: ArbiterConfig) -> Registry:
     """Raises RegistryError, StoreError."""
     if config.etcd is None:
         return Registry(config.state_dir)
-    from arbiter.etcdregistry import EtcdRegistry
+    from arbiter.etcd.registry import EtcdRegistry
 
     return EtcdRegistry(config.etcd)
 
@@ -44,7 +44,7 @@ def votes(config: ArbiterConfig, shared: bool = True) -> Iterator[SqliteStore | 
     if config.etcd is None:
         books = SqliteStore(config.state_dir, shared)
     else:
-        from arbiter.etcdbooks import EtcdBooks
+        from arbiter.etcd.records import EtcdBooks
 
         books = EtcdBooks(config.etcd)
     try:

@@ -14,9 +14,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from arbiter.config import DEFAULT_CONFIG, ArbiterConfig, load_all_keys, load_default
+from arbiter.enrolment.registry import RegistryError, Roll
 from arbiter.registries import has_registry, registry_of
-from arbiter.registry import RegistryError, Roll
-from arbiter.store import StoreError
+from arbiter.votes.store import StoreError
 from hamgr import __version__
 from hamgr.config.problems import ConfigError
 
@@ -62,10 +62,10 @@ def _carry_out(config: ArbiterConfig, options: argparse.Namespace) -> int:
         case "check":
             return _check(config)
         case "run":
-            from arbiter.handshakes import have_grpc_speak
+            from arbiter.serving.handshakes import have_grpc_speak
 
             have_grpc_speak()
-            from arbiter.hosting import ListenError, serve
+            from arbiter.serving.hosting import ListenError, serve
 
             try:
                 asyncio.run(serve(config))
@@ -78,12 +78,12 @@ def _carry_out(config: ArbiterConfig, options: argparse.Namespace) -> int:
                 return FAILED
             return DONE
         case "backup" | "restore":
-            from arbiter import backup
+            from arbiter.operator import backup
 
             with _given_to_the_service(config):
                 return backup.carry_out(config, options)
         case _:
-            from arbiter import commands
+            from arbiter.operator import commands
 
             with _given_to_the_service(config):
                 return commands.carry_out(config, options)

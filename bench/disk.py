@@ -146,7 +146,7 @@ class Claimant:
     """A node's session; what it was answered, and when."""
 
     def __init__(self, name: str, device: str, directory: Path) -> None:
-        from hamgr.diskarbiter import DiskSession
+        from hamgr.arbiter_session.disk import DiskSession
 
         (directory / name).mkdir()
         self.name = name

@@ -21,7 +21,7 @@ from typing import Any
 
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import Fencing, Options
-from hamgr.lateness import percentile
+from hamgr.machine.lateness import percentile
 
 BUSY_PER_CORE = 4
 SETTLE = 3.0

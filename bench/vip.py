@@ -18,8 +18,8 @@ import sys
 import time
 
 from hamgr.config.model import ResourceConfig
+from hamgr.resources.address.vip import Vip
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.vip import Vip
 
 INSIDE = "HAMGR_BENCH_VIP"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from hamgr.haste import hurry
+from hamgr.machine.start_priority import hurry
 
 
 def main(argv: list[str] | None = None) -> int:

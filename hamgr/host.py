@@ -63,8 +63,8 @@ from hamgr.core.events import (
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Body, Heartbeat, Packet
 from hamgr.core.node import Node
 from hamgr.core.status import Balance, FenceDeviceStatus, GuardStatus, Status
-from hamgr.lateness import Lateness
-from hamgr.store import Writer
+from hamgr.machine.lateness import Lateness
+from hamgr.state.store import Writer
 
 if TYPE_CHECKING:
     from hamgr.fencing.runner import FenceResult

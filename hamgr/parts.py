@@ -20,6 +20,8 @@ from hamgr.admin.links import LinksDesk
 from hamgr.admin.push import PushDesk
 from hamgr.admin.service import AdminServer
 from hamgr.alerts.alerts import Alerts
+from hamgr.arbiter_session.renewal import Renewal
+from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import Config
 from hamgr.core.effects import Kind
 from hamgr.core.messages import Packet
@@ -28,23 +30,21 @@ from hamgr.fencing.poweron import Rebooter, Unfencing
 from hamgr.fencing.runner import FenceRunner
 from hamgr.fencing.trials import FenceTrials
 from hamgr.fencing.watch import DeviceWatch
-from hamgr.health import Health
+from hamgr.health.readiness import Readiness
+from hamgr.health.score import Health
 from hamgr.host import Host
-from hamgr.links.arbiter import ArbiterSession
 from hamgr.links.codec import Codec
 from hamgr.links.doubles import Doubles
 from hamgr.links.envelope import Envelope
 from hamgr.links.ping import Pinger
 from hamgr.links.transport import Transport
-from hamgr.readiness import Readiness
-from hamgr.realtime import enter
-from hamgr.renewal import Renewal
-from hamgr.resources.kept_routes import KeptRoutes
-from hamgr.store import StateStore, Writer
+from hamgr.machine.realtime import enter
+from hamgr.resources.route.static_routes import KeptRoutes
+from hamgr.state.store import StateStore, Writer
 
 if TYPE_CHECKING:
-    from hamgr.diskarbiter import DiskSession
-    from hamgr.health_checks import HealthChecks
+    from hamgr.arbiter_session.disk import DiskSession
+    from hamgr.health.checks import HealthChecks
 
 log = logging.getLogger("hamgr")
 
@@ -174,7 +174,7 @@ def _health_checks(config: Config, health: Health) -> HealthChecks | None:
     """Loaded with what it needs to run programs only where there is one to run."""
     if not config.health_checks:
         return None
-    from hamgr.health_checks import HealthChecks
+    from hamgr.health.checks import HealthChecks
 
     return HealthChecks(config.health_checks, health.checked)
 
@@ -183,7 +183,7 @@ def _arbiter_session(config: Config, codec: Codec, host: Host, doubles: Doubles)
     arbiter = config.arbiter
     if arbiter is None or not arbiter.disks:
         return ArbiterSession.of(config, codec, host.arbiter_answered, host.arbiter_lost, doubles.reported)
-    from hamgr.diskarbiter import DiskSession
+    from hamgr.arbiter_session.disk import DiskSession
 
     return DiskSession(
         arbiter.disks[codec.node],

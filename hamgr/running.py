@@ -16,10 +16,10 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr import __version__, hardware
+from hamgr import __version__
 from hamgr.admin.events import EventLog
 from hamgr.admin.socket_file import AdminError, free
-from hamgr.binding import bind
+from hamgr.config.change.switch_config import put_in_place
 from hamgr.config.local import hindrances, local_warnings, other_manager
 from hamgr.config.model import DEFAULT_CONFIG, GUARD_SUFFIX, Config, SelfFence
 from hamgr.config.problems import ConfigError, NotYet
@@ -28,10 +28,9 @@ from hamgr.core.effects import Kind
 from hamgr.core.events import Verb
 from hamgr.core.messages import Packet
 from hamgr.core.node import Node
+from hamgr.guard.client import Guarding, GuardSettings
 from hamgr.guard.orders import Order
-from hamgr.guarding import Guarding, GuardSettings
-from hamgr.haste import calm, hurry
-from hamgr.health import Health
+from hamgr.health.score import Health
 from hamgr.host import Host, World
 from hamgr.links.codec import Codec
 from hamgr.links.doubles import Doubles
@@ -39,15 +38,17 @@ from hamgr.links.keys import KeyFileError, load_keys
 from hamgr.links.link import LinkError
 from hamgr.links.ping import Pinger
 from hamgr.links.transport import Transport
-from hamgr.logs import log_to
-from hamgr.placing import put_in_place
-from hamgr.resources.drop_ins import tidy
+from hamgr.machine import hardware
+from hamgr.machine.logs import log_to
+from hamgr.machine.spare import spare
+from hamgr.machine.start_priority import calm, hurry
 from hamgr.resources.group import GroupRunner
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.started import StartRecord, started_groups
-from hamgr.spare import spare
-from hamgr.store import StateStore, StoreError, Writer
+from hamgr.resources.started_groups import StartRecord, started_groups
+from hamgr.resources.systemd.drop_ins import tidy
+from hamgr.state.binding import bind
+from hamgr.state.store import StateStore, StoreError, Writer
 from hamgr.windows import FailbackWindows
 
 if TYPE_CHECKING:

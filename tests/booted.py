@@ -8,7 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from hamgr.resources.units import Places
+from hamgr.resources.systemd.units import Places
 
 SYSTEMD = Path("/lib/systemd/systemd")
 DBUS = "/usr/bin/dbus-daemon"

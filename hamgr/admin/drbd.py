@@ -17,7 +17,7 @@ from hamgr.admin.drbd_answer import Answer
 from hamgr.admin.peers import Asked, Links, Served
 from hamgr.core.messages import DrbdOutdate, DrbdOutdated, Packet
 from hamgr.core.status import NodeStatus, Status
-from hamgr.resources import program
+from hamgr.resources import execution as program
 
 log = logging.getLogger(__name__)
 

@@ -7,11 +7,11 @@ from collections.abc import Callable
 from typing import Protocol
 
 from hamgr.core.status import Status
-from hamgr.lateness import Lateness
 from hamgr.links.codec import RejectReason
 from hamgr.links.quality import Quality
 from hamgr.links.transport import LinkState, Transport
-from hamgr.realtime import RealTime
+from hamgr.machine.lateness import Lateness
+from hamgr.machine.realtime import RealTime
 from hamgr.v1 import admin_pb2 as pb
 
 UNTRUE = (RejectReason.UNAUTHENTICATED, RejectReason.OTHER_SPEAKER)

@@ -14,9 +14,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
 
-from hamgr.admin.parcel import MOST_PARTS, Incoming, Parcel, TooLong, pack
+from hamgr.admin.chunks import MOST_PARTS, Incoming, Parcel, TooLong, pack
 from hamgr.admin.peers import Links
-from hamgr.config.change import Change, change, impossible
+from hamgr.config.change.difference import Change, change, impossible
+from hamgr.config.change.switch_config import unwritable
 from hamgr.config.local import check_local
 from hamgr.config.model import Config
 from hamgr.config.problems import ConfigError, Problem
@@ -26,8 +27,7 @@ from hamgr.core.electorate import ARBITER
 from hamgr.core.events import ConfigStaged, Event, Verb
 from hamgr.core.messages import ConfigPart, ConfigVerdict, Packet
 from hamgr.core.status import Status
-from hamgr.placing import unwritable
-from hamgr.resources.first_look import first_look, new_groups
+from hamgr.resources.first_probe import first_look, new_groups
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 log = logging.getLogger(__name__)

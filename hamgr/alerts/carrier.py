@@ -15,7 +15,7 @@ from typing import Any
 
 from hamgr.alerts.message import Message
 from hamgr.config.model import AlertConfig
-from hamgr.resources import program
+from hamgr.resources import execution as program
 
 DELIVERY = "HAMGR_DELIVERY"
 """The variable with what is to be delivered. It has the names of files with secrets, and no secret."""

@@ -11,10 +11,11 @@ from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
 
 
 def adopt(args: argparse.Namespace) -> int:
-    from hamgr import binding, hardware
     from hamgr.config.problems import ConfigError
     from hamgr.config.toml import known_node
-    from hamgr.store import StateStore, StoreError
+    from hamgr.machine import hardware
+    from hamgr.state import binding
+    from hamgr.state.store import StateStore, StoreError
 
     loaded = load(config_path(args), args.node)
     config, node = loaded.config, loaded.node

@@ -21,7 +21,7 @@ def arbiter(args: argparse.Namespace) -> int:
 def _explain(args: argparse.Namespace) -> int:
     """What this node decided, also while no hamgrd runs here: each node does the arbiter's work for itself."""
     from arbiter.explaining import kept, tell
-    from arbiter.store import StoreError
+    from arbiter.votes.store import StoreError
 
     config = load(config_path(args)).config
     name = config.spec.name

@@ -281,7 +281,7 @@ def parameter(path: Path, name: str) -> str | None:
 
 
 def _written(directory: Path, name: str) -> str | None:
-    from hamgr.config.heartbeat.build import HA_CF
-    from hamgr.config.heartbeat.lines import lines_of
+    from hamgr.config.linuxha.build import HA_CF
+    from hamgr.config.linuxha.lines import lines_of
 
     return next((line.rest for line in reversed(list(lines_of(directory / HA_CF))) if line.word == name), None)

@@ -185,7 +185,7 @@ def check(args: argparse.Namespace) -> int:
         loaded = load(file, args.node)
         hurts = loaded.warnings
         if args.node:
-            from hamgr import examination
+            from hamgr.health import node_check as examination
 
             if problems := examination.mistakes(loaded.config, loaded.node):
                 raise ConfigError(tuple(map(loaded.located, problems)))
@@ -212,7 +212,7 @@ def check(args: argparse.Namespace) -> int:
 def init(args: argparse.Namespace) -> int:
     from hamgr.config.problems import ConfigError
     from hamgr.config.toml import known_node
-    from hamgr.store import StoreError, initialise
+    from hamgr.state.store import StoreError, initialise
 
     try:
         loaded = load(config_path(args), args.node)

@@ -8,10 +8,10 @@ import sys
 from pathlib import Path
 
 from hamgr.cli.commands import DONE, FAILED
-from hamgr.config.heartbeat.build import AUTHKEYS, config_of
-from hamgr.config.heartbeat.draft import Draft, nowhere
-from hamgr.config.heartbeat.here import this_machine
-from hamgr.config.heartbeat.toml_out import text_of
+from hamgr.config.linuxha.build import AUTHKEYS, config_of
+from hamgr.config.linuxha.draft import Draft, nowhere
+from hamgr.config.linuxha.this_machine import this_machine
+from hamgr.config.linuxha.toml_out import text_of
 from hamgr.config.model import DEFAULT_HA_DIR
 from hamgr.links.keyfile import read_keys, write_keys
 from hamgr.links.keys import KeyFileError

@@ -19,7 +19,7 @@ from hamgr.config.toml import known_node
 from hamgr.links.identity import DEFAULT_IDENTITY, Identity, IdentityError, read_identity, write_identity
 from hamgr.links.stream import target
 from hamgr.links.token import TokenError, parse_token
-from hamgr.private import write_private
+from hamgr.machine.files import write_private
 
 
 def join(args: argparse.Namespace) -> int:
@@ -30,7 +30,7 @@ def join(args: argparse.Namespace) -> int:
         )
         return USAGE
     # Loaded here: what they import is heavy.
-    from hamgr.links.joining import NotReached, Refused
+    from hamgr.arbiter_session.joining import NotReached, Refused
 
     try:
         place = _place(args)
@@ -79,7 +79,7 @@ def _place(args: argparse.Namespace) -> _Place:
 
 
 def _join(args: argparse.Namespace, place: _Place) -> int:
-    from hamgr.links import joining
+    from hamgr.arbiter_session import joining
 
     token = parse_token(sys.stdin.read() if args.token == "-" else args.token)
     if place.cluster and token.cluster != place.cluster:
@@ -121,7 +121,7 @@ def _table(path: Path, identity: Identity) -> str:
 
 def _changed(args: argparse.Namespace, sessions: Sequence[str], path: Path) -> tuple[str, str]:
     """The configuration's text now, and with this arbiter. Raises ConfigError, Unwritable, OSError."""
-    from hamgr.config.edit import EditError, with_arbiter
+    from hamgr.config.change.edit import EditError, with_arbiter
     from hamgr.config.toml import parse
     from hamgr.resources.kinds import RESOURCE_KINDS
 
@@ -149,7 +149,7 @@ def _write(args: argparse.Namespace, path: Path, identity: Identity) -> str:
 
 
 def _renew(args: argparse.Namespace, path: Path) -> int:
-    from hamgr.links import joining
+    from hamgr.arbiter_session import joining
 
     answer = joining.renew(read_identity(path), args.force)
     if isinstance(answer, joining.StillGood):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from hamgr.cli.commands import DONE, FAILED, USAGE
 
 if TYPE_CHECKING:
-    from hamgr.resources.ocf_metadata import Metadata
+    from hamgr.resources.ocf.metadata import Metadata
 
 TYPES = {str: "text", int: "number", bool: "true or false", list: "array", dict: "table", float: "duration"}
 
@@ -39,9 +39,9 @@ def kinds(args: argparse.Namespace) -> int:
 
 def describe(args: argparse.Namespace) -> int:
     """An OCF agent: its parameters, and the time-outs that it advises."""
-    from hamgr.resources.ocf_advice import metadata
-    from hamgr.resources.ocf_agent import parse
-    from hamgr.selfdescription import MetadataError
+    from hamgr.machine.agent_xml import MetadataError
+    from hamgr.resources.ocf.advice import metadata
+    from hamgr.resources.ocf.agent import parse
 
     try:
         agent = parse(args.agent)

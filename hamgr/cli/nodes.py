@@ -15,7 +15,7 @@ from hamgr.v1 import admin_pb2 as pb
 
 def node(args: argparse.Namespace) -> int:
     # Loaded here: it is the only command that writes TOML.
-    from hamgr.config.edit import EditError, NewNode, with_node, without_node
+    from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
 
     file = config_path(args)
     try:

@@ -21,7 +21,7 @@ from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
 if TYPE_CHECKING:
     from hamgr.config.model import Config, GroupConfig, ResourceConfig
     from hamgr.core.status import Status
-    from hamgr.resources.check_rules import Step
+    from hamgr.resources.conformance import Step
 
 INTERRUPTED = 130
 """Exit code after Ctrl-C, as of every command."""
@@ -131,7 +131,7 @@ def _confirmed(group: str, node: str, unknown: Sequence[str]) -> bool:
 
 
 async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, node: str, asks: _Daemon) -> int:
-    from hamgr.resources.check_rules import Halted, Trial, Tried
+    from hamgr.resources.conformance import Halted, Trial, Tried
     from hamgr.resources.kinds import RESOURCE_KINDS
     from hamgr.resources.resource import Surroundings
 

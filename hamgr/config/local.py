@@ -68,8 +68,8 @@ def examine_warnings(
 ) -> list[ConfigWarning]:
     """What will hurt on this machine, after as thorough a look.
 
-    daemons_stop: seconds after which hamgrd is killed when it is to end (`hamgr.resources.unit_timeouts`, a layer
-    above)."""
+    daemons_stop: seconds after which hamgrd is killed when it is to end (`hamgr.resources.systemd.unit_timeouts`, a
+    layer above)."""
     found: list[ConfigWarning] = []
     for prefix, resource in resources_here(config, node):
         facts = kinds[resource.kind].warnings_here(resource.options)

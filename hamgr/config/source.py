@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hamgr.config import toml
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.kinds import Kinds
 from hamgr.config.model import DEFAULT_ADMIN_SOCKET, Config
 from hamgr.config.problems import ConfigWarning, Problem
-from hamgr.config.warning import warnings
 
 
 def _as_it_is(problem: Problem) -> Problem:
@@ -46,8 +46,8 @@ def load(path: Path, kinds: Kinds | None, node: str = "") -> Loaded:
         config = toml.load(path, kinds)
         return Loaded(config, _this_node(config, node))
     # Loaded here: most clusters have a hamgr.toml.
-    from hamgr.config.heartbeat.build import config_of
-    from hamgr.config.heartbeat.here import this_machine
+    from hamgr.config.linuxha.build import config_of
+    from hamgr.config.linuxha.this_machine import this_machine
 
     config, draft = config_of(path, this_machine(node), kinds)
     return Loaded(config, _this_node(config, node), tuple(draft.notes), draft.located)
@@ -66,7 +66,7 @@ def places(path: Path, kinds: Kinds | None) -> Places:
     if not path.is_dir():
         config = toml.load(path, kinds)
         return Places(config.admin_socket, config.key_file)
-    from hamgr.config.heartbeat.build import AUTHKEYS, cluster_word
+    from hamgr.config.linuxha.build import AUTHKEYS, cluster_word
 
     return Places(
         Path(cluster_word(path, "admin_socket", str(DEFAULT_ADMIN_SOCKET))),

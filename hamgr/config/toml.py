@@ -8,22 +8,8 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-from hamgr.config import (
-    addresses,
-    alerts,
-    capacity,
-    groups,
-    health_checks,
-    known_agents,
-    links,
-    pings,
-    quorum,
-    routes,
-    selffence,
-    shutout,
-    sites,
-    timing,
-)
+from hamgr.config import addresses, known_agents
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.kinds import Kinds
 from hamgr.config.model import (
     DEFAULT_ADMIN_SOCKET,
@@ -43,7 +29,20 @@ from hamgr.config.model import (
 )
 from hamgr.config.problems import ConfigError, ConfigWarning, Problem, describe
 from hamgr.config.table import Mistakes, Table, did_you_mean, either
-from hamgr.config.warning import warnings
+from hamgr.config.tables import (
+    alerts,
+    capacity,
+    fabric_fence,
+    groups,
+    health_checks,
+    links,
+    pings,
+    quorum,
+    routes,
+    self_fencing,
+    sites,
+    timing,
+)
 from hamgr.core.cluster import MAX_NODES, ClusterSpec, LinkSpec, Mode, NodeSpec, Placement, QuorumLoss
 
 __all__ = ["ConfigError", "ConfigWarning", "Problem", "build", "digest", "load", "parse", "tables_in", "warnings"]
@@ -145,7 +144,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
     tie, standing = quorum.read_ties(quorum_table, node_tables, has_arbiter)
     quorum_table.finish()
     on_quorum_loss = QuorumLoss(cluster.choice("on_quorum_loss", "stop", [policy.value for policy in QuorumLoss]))
-    watchdogs = selffence.read_watchdogs(node_tables, on_quorum_loss)
+    watchdogs = self_fencing.read_watchdogs(node_tables, on_quorum_loss)
     votes = quorum.read_votes(node_tables)
     nodes = tuple(
         NodeSpec(
@@ -212,7 +211,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
         realtime_priority=cluster.number("realtime_priority", 1, 1, HIGHEST_PRIORITY),
     )
     _check_owned_addresses(root, all_links, group_configs)
-    shutout.check(config, root.mistakes)
+    fabric_fence.check(config, root.mistakes)
     cluster.finish()
     root.finish()
     return config
@@ -337,7 +336,7 @@ def _fence_devices(root: Table, nodes: Collection[str]) -> tuple[FenceDeviceConf
                 attempts=table.number("attempts", 3, 1, MOST_ATTEMPTS),
                 options=_fence_options(table.table("options")),
                 unfence=unfence,
-                unfence_check=shutout.read_check(table, unfence),
+                unfence_check=fabric_fence.read_check(table, unfence),
                 delay=table.duration("delay", 0.0, 0.0),
             )
         )

@@ -1,10 +1,10 @@
 """A node's side of the arbiter: what it reports, and what it takes from the answers.
 
-An arbiter may lose its record, and learn from the nodes what it must not do again (`arbiter.decide`). So what it once
-said holds as long as nobody says more: its vote, or its word that it has stored something, counts together with what
-nodes said *before it was asked*. For whoever told us so before we asked an arbiter that still knew, tells the same to
-any later one, which then votes above that epoch and has that state. What a node says later counts with an arbiter
-that is asked again (`Arbitration.confirm`).
+An arbiter may lose its record, and learn from the nodes what it must not do again (`hamgr.core.tiebreak.decide`). So
+what it once said holds as long as nobody says more: its vote, or its word that it has stored something, counts together
+with what nodes said *before it was asked*. For whoever told us so before we asked an arbiter that still knew, tells the
+same to any later one, which then votes above that epoch and has that state. What a node says later counts with an
+arbiter that is asked again (`Arbitration.confirm`).
 """
 
 from __future__ import annotations

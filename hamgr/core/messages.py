@@ -321,7 +321,7 @@ class Resync:
 
 @dataclass(frozen=True, slots=True)
 class ConfigPart:
-    """A part of a configuration that is pushed (`hamgr.admin.parcel`); the core knows nothing of it. push: grows with
+    """A part of a configuration that is pushed (`hamgr.admin.chunks`); the core knows nothing of it. push: grows with
     each push of a life. check_only: it is to be checked, and not to be kept. closed: the whole is encrypted."""
 
     push: int
@@ -376,8 +376,8 @@ class PastFence:
 class FenceNews:
     """known: of each node, the number of the newest of its fencings that the sender has. fences: some that the receiver
     did not have, the oldest of each node first, without a gap. unready: what somebody should mend on the sender; None:
-    nothing is said of that (`hamgr.readiness`). without_reserve: of a coordinator, some groups that no other node could
-    run, each with the reason."""
+    nothing is said of that (`hamgr.health.readiness`). without_reserve: of a coordinator, some groups that no other
+    node could run, each with the reason."""
 
     known: tuple[tuple[str, int], ...]
     fences: tuple[PastFence, ...] = ()

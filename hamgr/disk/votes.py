@@ -1,6 +1,6 @@
 """The arbiter's part of the disk, block by block: encoded and decoded, and nothing read or written here.
 
-    block 1088..   for each slot: its slip (`arbiter.ballot`), twice, and its claim
+    block 1088..   for each slot: its slip (`hamgr.core.tiebreak.ballot`), twice, and its claim
     block 1136..   for each slot: two copies of a cluster state, four blocks each
 
 Only the node of a slot writes there. It writes a slip into one copy after the other: so one of them is whole at any
@@ -13,8 +13,8 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass
 
-from arbiter.ballot import Slip
 from hamgr.core.messages import Stamp
+from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.records import (
     BLOCK,
     DIGEST,
@@ -50,7 +50,7 @@ class WrittenSlip:
 
 @dataclass(frozen=True, slots=True)
 class WrittenClaim:
-    """report: bytes of `hamgr.diskarbiter`, which nobody here looks into."""
+    """report: bytes of `hamgr.arbiter_session.disk`, which nobody here looks into."""
 
     life: int
     beat: int

@@ -19,8 +19,8 @@ import sys
 import time
 from typing import Any
 
-from arbiter.ballot import Slip
 from hamgr.core.messages import Stamp
+from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.device import Device, DeviceError, voting_header
 from hamgr.disk.records import BLOCK, STATE_BLOCKS, STATES, VOTE_BLOCKS, Damaged, Header
 from hamgr.disk.votes import (

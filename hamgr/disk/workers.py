@@ -8,7 +8,7 @@ import socket
 import sys
 from collections.abc import Sequence
 
-from hamgr.spawn import by_shell
+from hamgr.machine.spawn import by_shell
 
 GOODBYE = 0.5
 """Seconds that a worker may take to end; one that waits for a dead disk ends when the kernel lets it."""

@@ -20,8 +20,8 @@ from hamgr.fencing.metadata import Metadata, parse
 from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentExit, AgentNotRun, agent_stdin, run_process
 from hamgr.fencing.warm import WarmWorker, WorkerLost
-from hamgr.selfdescription import MetadataError
-from hamgr.spare import NotAsked, insist
+from hamgr.machine.agent_xml import MetadataError
+from hamgr.machine.spare import NotAsked, insist
 
 log = logging.getLogger(__name__)
 

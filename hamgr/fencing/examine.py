@@ -21,7 +21,7 @@ from hamgr.fencing.duration import least
 from hamgr.fencing.metadata import Metadata, parse
 from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentExit, AgentNotRun, agent_stdin, run_process
-from hamgr.selfdescription import MetadataError
+from hamgr.machine.agent_xml import MetadataError
 
 TIMEOUT = 10.0
 """Seconds for one call; an agent of fence-agents takes 0.1 to 1."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from hamgr.selfdescription import ROOT, MetadataError, read
+from hamgr.machine.agent_xml import ROOT, MetadataError, read
 
 _TRUE = frozenset({"1", "true", "yes"})
 

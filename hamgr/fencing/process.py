@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from hamgr.config.model import FenceDeviceConfig
-from hamgr.spare import NotAsked, insist, lack, no_process
-from hamgr.spawn import by_shell, why_not_loaded
+from hamgr.machine.spare import NotAsked, insist, lack, no_process
+from hamgr.machine.spawn import by_shell, why_not_loaded
 
 OUTPUT_LIMIT = 64 * 1024
 """Bytes of stdout, and of stderr, that are kept; an agent that says more is read on, and not kept."""

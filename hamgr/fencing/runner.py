@@ -9,8 +9,9 @@ import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from hamgr.config import known_agents, shutout
+from hamgr.config import known_agents
 from hamgr.config.model import Config, FenceDeviceConfig
+from hamgr.config.tables import fabric_fence as shutout
 from hamgr.core.events import FenceOutcome
 from hamgr.fencing.calls import AgentCalls
 from hamgr.fencing.level import judge_level, turns
@@ -18,7 +19,7 @@ from hamgr.fencing.orders import STATUS_OFF, Orders
 from hamgr.fencing.process import AgentNotRun
 from hamgr.fencing.verdict import Judgement
 from hamgr.fencing.warm import WorkerLost
-from hamgr.selfdescription import MetadataError
+from hamgr.machine.agent_xml import MetadataError
 
 log = logging.getLogger(__name__)
 

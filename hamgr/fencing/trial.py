@@ -21,7 +21,7 @@ from hamgr.fencing.metadata import parse
 from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentNotRun
 from hamgr.fencing.runner import Answer, FenceRunner
-from hamgr.selfdescription import MetadataError
+from hamgr.machine.agent_xml import MetadataError
 
 CHECKS = ("agent", "secrets", "metadata", "answers", "status", "plug", "time")
 """What is looked at, in this order; a check that needs an earlier one is skipped when that failed."""

@@ -12,7 +12,7 @@ from typing import Any
 
 from hamgr.fencing.process import AgentExit
 from hamgr.fencing.worker import LENGTH, frame
-from hamgr.spare import NotAsked
+from hamgr.machine.spare import NotAsked
 
 log = logging.getLogger(__name__)
 

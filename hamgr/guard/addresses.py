@@ -3,7 +3,8 @@
 With a primary IPv4 address the kernel removes the secondary ones of its network, unless promote_secondaries is set
 (ip-sysctl). The machine's own is a secondary one after it was renewed while a group's was there.
 
-The requests of `hamgr.netlink` once more, without what that module imports: the guard is a third smaller for it.
+The requests of `hamgr.machine.netlink` once more, without what that module imports: the guard is a third smaller for
+it.
 """
 
 from __future__ import annotations

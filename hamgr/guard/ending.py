@@ -54,7 +54,7 @@ def end(orders: Sequence[Order]) -> list[str]:
 
 
 def _marked(mark: str) -> str:
-    """What hamgrd wrote since the boot (`hamgr.resources.mark`): below the life of the machine, one line."""
+    """What hamgrd wrote since the boot (`hamgr.resources.start_marks`): below the life of the machine, one line."""
     try:
         with open(mark, errors="replace") as file:
             life, line = file.readline(), file.readline()

@@ -65,8 +65,8 @@ def address(ip: str) -> Order:
 
 
 def session(mark: str, number: int) -> Order:
-    """Kill the session of the process that wrote this mark (`hamgr.resources.mark`), and who has inherited this number
-    (`hamgr.guard.kin`)."""
+    """Kill the session of the process that wrote this mark (`hamgr.resources.start_marks`), and who has inherited this
+    number (`hamgr.guard.kin`)."""
     return (SESSION, mark, str(number))
 
 

@@ -4,7 +4,7 @@ hamgrd says until when the node may run what it runs. While that time has not co
 the watchdog is fed no more; the addresses of all groups are taken away, then the machine is reset by sysrq, if that
 is configured, else the processes are ended. A new hamgrd finds the guard of the last one by its socket.
 
-`hamgr.guarding` starts it: DIRECTORY (of the package) CONNECTION SOCKET DEVICE TIMEOUT PRETIMEOUT IOCTLS TRIGGER.
+`hamgr.guard.client` starts it: DIRECTORY (of the package) CONNECTION SOCKET DEVICE TIMEOUT PRETIMEOUT IOCTLS TRIGGER.
 """
 
 from __future__ import annotations

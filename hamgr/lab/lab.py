@@ -44,7 +44,7 @@ from hamgr.lab.namespaces import (
 from hamgr.lab.observe import EventRecord, NotAnswering
 from hamgr.lab.plan import ARBITER, CLIENT, MAX_DIRECTORY, VIP, Fencing, Layout, Options
 from hamgr.lab.watch import Prober
-from hamgr.private import changeable_by_others, private_directory
+from hamgr.machine.files import changeable_by_others, private_directory
 
 UP_TIMEOUT = 40.0
 REQUEST_TIMEOUT = 30.0

@@ -51,7 +51,7 @@ def require_tools(tools: Iterable[str], path: str) -> None:
 def lab_environment(python: str, environment: Mapping[str, str]) -> dict[str, str]:
     """The environment of the lab's processes: the caller's, with the lab's PATH and unbuffered output. Daemons start
     from bytecode, as installed ones do; to compile all of it at each start takes longer than a short lease.
-    container: by it machines know that their network cards keep their addresses (`hamgr.hardware`)."""
+    container: by it machines know that their network cards keep their addresses (`hamgr.machine.hardware`)."""
     kept = {name: value for name, value in environment.items() if name != "PYTHONDONTWRITEBYTECODE"}
     return {**kept, "PATH": search_path(python), "PYTHONUNBUFFERED": "1", "container": "hamgr-lab"}
 

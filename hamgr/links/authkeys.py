@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
-from hamgr.config.heartbeat.authkeys import AuthkeysError, Entry, entries
+from hamgr.config.linuxha.authkeys import AuthkeysError, Entry, entries
 from hamgr.links.keys import KEY_BYTES, KeyFileError, Keys
 from hamgr.links.seal import Key
 

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
 from hamgr.config.model import LinkConfig
-from hamgr.links.kernel import Interface, Interfaces
 from hamgr.links.link import LinkError, Listener
+from hamgr.machine.interfaces import Interface, Interfaces
 
 log = logging.getLogger(__name__)
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from hamgr.links.keys import KeyFileError, Keys, read_private
 from hamgr.links.seal import Key, Method
-from hamgr.private import write_private
+from hamgr.machine.files import write_private
 
 ARBITER_NAME = "hamgr-arbiter"
 """Whom every certificate of an arbiter names, wherever it runs. No node's certificate does."""

@@ -24,7 +24,7 @@ from hamgr.links.keys import (
     words_of,
 )
 from hamgr.links.seal import Method
-from hamgr.private import sync_directory, write_private
+from hamgr.machine.files import sync_directory, write_private
 
 _HEADING = "# hamgr cluster keys: the same file on every node and on the arbiter, mode 0600; the first key seals\n"
 

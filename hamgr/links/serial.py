@@ -19,8 +19,8 @@ import serial
 from hamgr.config.model import LinkConfig
 from hamgr.links.codec import MAX_FRAME
 from hamgr.links.framing import Deframer, enframe
-from hamgr.links.kernel import Interfaces
 from hamgr.links.link import LinkError, Listener, Local
+from hamgr.machine.interfaces import Interfaces
 
 log = logging.getLogger(__name__)
 

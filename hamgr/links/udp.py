@@ -7,8 +7,8 @@ import socket
 
 from hamgr.config.model import LinkConfig
 from hamgr.links.datagram import NOT_YET, DatagramLink, Destination, NotYet, Place, new_socket
-from hamgr.links.kernel import Interfaces
 from hamgr.links.link import Listener, Local
+from hamgr.machine.interfaces import Interfaces
 
 
 class Unicast:

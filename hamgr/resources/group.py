@@ -12,8 +12,8 @@ from typing import TypeVar
 from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
 from hamgr.guard.orders import Order
+from hamgr.machine.spare import NotAsked, insist, lack
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.mark import DISK_WAIT
 from hamgr.resources.resource import (
     Explaining,
     Guarded,
@@ -24,8 +24,8 @@ from hamgr.resources.resource import (
     Surroundings,
     Watching,
 )
-from hamgr.resources.started import StartRecord
-from hamgr.spare import NotAsked, insist, lack
+from hamgr.resources.start_marks import DISK_WAIT
+from hamgr.resources.started_groups import StartRecord
 
 log = logging.getLogger(__name__)
 

@@ -7,11 +7,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from arbiter.decide import Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
-from arbiter.records import put_back
-from arbiter.seats import Seats
 from hamgr.core.events import ArbiterAnswered, ArbiterLost
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState
+from hamgr.core.tiebreak.decide import Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
+from hamgr.core.tiebreak.records import put_back
+from hamgr.core.tiebreak.seats import Seats
 
 if TYPE_CHECKING:
     from hamgr.sim.machine import Process
@@ -251,7 +251,7 @@ class Arbitration:
             self._lost(process)
 
     def _lost(self, process: Process) -> None:
-        """The session of this life of a node has ended, as `arbiter.desk` sees it."""
+        """The session of this life of a node has ended, as `arbiter.serving.handler` sees it."""
         arbiter, node = self._arbiter, process.machine.name
         if arbiter is not None and self._sessions.get(node) is process:
             self._seats.left(node, process.incarnation)
@@ -294,7 +294,7 @@ class Arbitration:
     def _heard(
         self, now: float, arbiter: ClusterArbiter, process: Process, report: ArbiterReport
     ) -> list[ArbiterEffect]:
-        """As `arbiter.desk`: one life speaks for each node, and another one gets no vote."""
+        """As `arbiter.serving.handler`: one life speaks for each node, and another one gets no vote."""
         node, incarnation = process.machine.name, process.incarnation
         member = arbiter.member(node)
         if self._seats.takes(now, node, incarnation, process.machine.label, report.deadtime, member):

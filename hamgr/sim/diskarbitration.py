@@ -6,9 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from arbiter.ballot import Slip
-from arbiter.decide import Explain, WakeAt
-from arbiter.diskvote import (
+from hamgr.core.election import newest
+from hamgr.core.events import ArbiterAnswered, ArbiterLost
+from hamgr.core.messages import ArbiterReport, ClusterState
+from hamgr.core.tiebreak.ballot import Slip
+from hamgr.core.tiebreak.decide import Explain, WakeAt
+from hamgr.core.tiebreak.diskvote import (
     Ask,
     Claim,
     DiskArbiter,
@@ -22,9 +25,6 @@ from arbiter.diskvote import (
     Tell,
     View,
 )
-from hamgr.core.election import newest
-from hamgr.core.events import ArbiterAnswered, ArbiterLost
-from hamgr.core.messages import ArbiterReport, ClusterState
 from hamgr.sim.disk import SLOW
 
 if TYPE_CHECKING:

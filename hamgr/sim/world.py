@@ -6,11 +6,11 @@ import itertools
 import random
 from collections.abc import Iterable
 
-from arbiter.decide import VoteBook
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.electorate import ARBITER, Electorates
 from hamgr.core.events import PacketReceived
 from hamgr.core.messages import Packet
+from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.sim import faults
 from hamgr.sim.arbitration import STRANGER, WHO, Arbitration, Kept
 from hamgr.sim.conditions import CALM, Conditions

@@ -19,7 +19,7 @@ from hamgr.fencing.duration import least
 from hamgr.fencing.metadata import Metadata, parse
 from hamgr.fencing.process import run_process
 from hamgr.fencing.runner import FenceResult, FenceRunner
-from hamgr.selfdescription import MetadataError
+from hamgr.machine.agent_xml import MetadataError
 
 pytestmark = pytest.mark.skipif(shutil.which("fence_dummy") is None, reason="needs fence_dummy (fence-agents)")
 

@@ -16,9 +16,9 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources import ocf_calls
+from hamgr.machine.processes import find, of_session
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.processes import find, of_session
+from hamgr.resources.ocf import calls as ocf_calls
 from hamgr.resources.resource import Explaining, Resource, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED

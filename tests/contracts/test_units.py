@@ -15,7 +15,7 @@ from booted import Booted, NotBooted, why_not
 
 from hamgr.config.model import ResourceConfig
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.systemd import Systemd
+from hamgr.resources.systemd.unit import Systemd
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(why_not() != "", reason=why_not())]
 
@@ -343,5 +343,5 @@ async def test_the_guard_ends_what_works_for_a_unit(machine: Booted, tmp_path: P
     ],
 )
 def test_a_unit_without_its_program_is_known_before_it_is_needed(machine: Booted, name: str, told: str) -> None:
-    asked = f"from hamgr.resources.kinds.systemd import missing_program as m; print(m({{'unit': {name!r}}}))"
+    asked = f"from hamgr.resources.systemd.kind import missing_program as m; print(m({{'unit': {name!r}}}))"
     assert machine.run(sys.executable, "-c", asked).strip() == told

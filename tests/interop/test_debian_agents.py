@@ -17,8 +17,8 @@ from hamgr.config.local import check_local, examine_local
 from hamgr.config.model import ResourceConfig
 from hamgr.config.toml import load
 from hamgr.links.keyfile import write_key_file
-from hamgr.resources import ocf_calls
 from hamgr.resources.kinds import RESOURCE_KINDS
+from hamgr.resources.ocf import calls as ocf_calls
 from hamgr.resources.resource import Resource, ResourceError, ResourceStatus, Surroundings
 
 AGENTS = Path("/usr/lib/ocf/resource.d/heartbeat")

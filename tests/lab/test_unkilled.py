@@ -15,8 +15,8 @@ from hamgr.config.model import Config, FenceDeviceConfig, ResourceConfig
 from hamgr.core.events import FenceOutcome
 from hamgr.fencing import calls
 from hamgr.fencing.runner import FenceRunner
-from hamgr.resources.command import Command
-from hamgr.resources.lsb import Lsb
+from hamgr.resources.program.command import Command
+from hamgr.resources.program.lsb import Lsb
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 pytestmark = [pytest.mark.lab, pytest.mark.skipif(why_no_hung_disk() != "", reason=why_no_hung_disk())]

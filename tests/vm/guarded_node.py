@@ -10,9 +10,9 @@ import asyncio
 import sys
 from pathlib import Path
 
-from hamgr import guarding
+from hamgr.guard import client as guarding
+from hamgr.guard.client import Guarding, GuardSettings
 from hamgr.guard.orders import address
-from hamgr.guarding import Guarding, GuardSettings
 
 SOCKET = Path("/run/guard")
 QUIET, END = Path("/run/quiet"), Path("/run/end")

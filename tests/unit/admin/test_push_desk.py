@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.admin import push as desk_of
-from hamgr.admin.parcel import MAX_TEXT, MOST_PARTS, PART, Incoming, TooLong, pack
+from hamgr.admin.chunks import MAX_TEXT, MOST_PARTS, PART, Incoming, TooLong, pack
 from hamgr.admin.push import PushDesk
 from hamgr.config.toml import parse
 from hamgr.core.effects import Record, StagedRecord

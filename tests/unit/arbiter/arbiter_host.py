@@ -11,13 +11,13 @@ from pathlib import Path
 
 from arbiter import server
 from arbiter.config import ArbiterConfig, load
-from arbiter.hosting import Host, service_of
-from arbiter.registry import Registry
+from arbiter.enrolment.registry import Registry
+from arbiter.serving.hosting import Host, service_of
+from hamgr.arbiter_session import joining
+from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.addresses import split_port
 from hamgr.config.model import ArbiterConfig as NodesArbiter
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
-from hamgr.links import joining
-from hamgr.links.arbiter import ArbiterSession
 from hamgr.links.codec import Codec
 from hamgr.links.identity import Identity, write_identity
 from hamgr.links.seal import Key

@@ -8,9 +8,9 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import ArbiterConfig
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
-from hamgr.links.arbiter import ArbiterSession
 from hamgr.links.codec import Codec
 from hamgr.links.keys import load_keys
 

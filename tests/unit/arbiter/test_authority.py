@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from arbiter.authority import BadRequest, certify, is_arbiters, make_authority, own_certificate, public_key_of
+from arbiter.enrolment.authority import BadRequest, certify, is_arbiters, make_authority, own_certificate, public_key_of
 from hamgr.links.identity import ARBITER_NAME
 from hamgr.links.issuing import named, new_secret
 from hamgr.links.tls import names_of

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from arbiter_host import REPORT, Member, command, hosting, joined, speaking, token, write_config
 
-from arbiter.decide import VoteBook
-from arbiter.records import put_back
-from arbiter.store import SqliteStore
+from arbiter.votes.store import SqliteStore
 from hamgr.core.messages import ClusterState, Stamp
+from hamgr.core.tiebreak.decide import VoteBook
+from hamgr.core.tiebreak.records import put_back
 
 Capsys = pytest.CaptureFixture[str]
 

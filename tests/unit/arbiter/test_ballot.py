@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 import pytest
 
-from arbiter.ballot import Ballot, Beaten, Decided, Phase, Slip, Step, begin
 from hamgr.core.cluster import MAX_NODES
+from hamgr.core.tiebreak.ballot import Ballot, Beaten, Decided, Phase, Slip, Step, begin
 
 NAMES = "abc"
 

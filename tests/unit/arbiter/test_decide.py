@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from arbiter.decide import VOTED, Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
-from arbiter.records import emptied, put_back
 from hamgr.core.electorate import Electorate, Electorates
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, ConfigStamp, RosterEntry, Stamp, Standing
+from hamgr.core.tiebreak.decide import VOTED, Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
+from hamgr.core.tiebreak.records import emptied, put_back
 
 
 def says(claim: int = 0, **more: object) -> ArbiterReport:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from arbiter.ballot import Slip
-from arbiter.decide import Explain, WakeAt
-from arbiter.diskvote import (
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, RosterEntry, Stamp
+from hamgr.core.tiebreak.ballot import Slip
+from hamgr.core.tiebreak.decide import Explain, WakeAt
+from hamgr.core.tiebreak.diskvote import (
     Ask,
     Claim,
     DiskArbiter,
@@ -20,7 +21,6 @@ from arbiter.diskvote import (
     Tell,
     View,
 )
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, RosterEntry, Stamp
 
 IO = 0.001
 """Seconds that each read and write takes."""

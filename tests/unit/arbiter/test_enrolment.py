@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 from arbiter_host import REPORT, Member, command, hosting, joined, speaking, token, write_config
 
-from arbiter.hosting import Host
-from arbiter.registry import Registry
-from hamgr.links import joining
+from arbiter.enrolment.registry import Registry
+from arbiter.serving.hosting import Host
+from hamgr.arbiter_session import joining
+from hamgr.arbiter_session.renewal import Renewal
 from hamgr.links.identity import Identity, read_identity, write_identity
 from hamgr.links.token import Token, parse_token
-from hamgr.renewal import Renewal
 
 Capsys = pytest.CaptureFixture[str]
 NODES_CONFIG = """
@@ -83,7 +83,7 @@ async def test_a_token_may_be_for_certain_nodes_and_ends(
         short = await token(path, capsys, "office", "--valid", "1s")
         await joined(short, "a")
         later = time.time() + 2
-        monkeypatch.setattr("arbiter.registry.time.time", lambda: later)
+        monkeypatch.setattr("arbiter.enrolment.registry.time.time", lambda: later)
         assert "the token has expired" in await refused(short, "b")
 
 

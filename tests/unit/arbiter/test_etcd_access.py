@@ -21,7 +21,7 @@ from etcds import NEEDS_ETCD, EtcdCluster, Tls, etcd, free_ports
 
 from hamgr.links.issuing import certificate_for, named, new_authority, new_secret, private_pem, public_pem
 from hamgr.links.keyfile import write_key_file
-from hamgr.private import write_private
+from hamgr.machine.files import write_private
 
 pytestmark = NEEDS_ETCD
 

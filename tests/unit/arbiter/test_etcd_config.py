@@ -10,7 +10,7 @@ from arbiter.config import load, load_all_keys
 from hamgr.config.problems import ConfigError
 from hamgr.links.issuing import new_authority, private_pem, public_pem
 from hamgr.links.keyfile import write_key_file
-from hamgr.private import write_private
+from hamgr.machine.files import write_private
 
 GOOD = """
 listen = "10.0.9.10:5410"

@@ -15,9 +15,9 @@ from etcds import NEEDS_ETCD, EtcdCluster, etcd, free_ports
 pytest.importorskip("aetcd")
 
 from arbiter.config import load
-from arbiter.hosting import Host, service_of
+from arbiter.enrolment.registry import Changed, RegistryError
 from arbiter.registries import registry_of
-from arbiter.registry import Changed, RegistryError
+from arbiter.serving.hosting import Host, service_of
 
 pytestmark = NEEDS_ETCD
 Capsys = pytest.CaptureFixture[str]

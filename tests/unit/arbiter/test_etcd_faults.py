@@ -20,8 +20,8 @@ import pytest
 from claimants import Claimant
 from etcds import NEEDS_ETCD, EtcdCluster, etcd, free_ports
 
-from arbiter.etcd import Etcd
-from arbiter.etcdconfig import EtcdConfig
+from arbiter.etcd.client import Etcd
+from arbiter.etcd.config import EtcdConfig
 from hamgr.links.keyfile import write_key_file
 
 pytestmark = NEEDS_ETCD

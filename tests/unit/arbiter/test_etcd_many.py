@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 from etcds import NEEDS_ETCD, EtcdCluster, etcd
 
-from arbiter.decide import VoteBook
-from arbiter.etcd import Etcd, Put
-from arbiter.etcdconfig import EtcdConfig
-from arbiter.etcdkeeper import EtcdKeeper, book_to_bytes, vote_key
-from arbiter.leads import Leads
+from arbiter.etcd.client import Etcd, Put
+from arbiter.etcd.config import EtcdConfig
+from arbiter.etcd.keeper import EtcdKeeper, book_to_bytes, vote_key
+from arbiter.etcd.leadership import Leads
 from hamgr.core.messages import ClusterState, Stamp
+from hamgr.core.tiebreak.decide import VoteBook
 
 pytestmark = NEEDS_ETCD
 

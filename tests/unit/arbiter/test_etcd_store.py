@@ -13,16 +13,16 @@ import grpc
 import pytest
 from etcds import NEEDS_ETCD, EtcdCluster, etcd, free_ports
 
-from arbiter.decide import VoteBook
-from arbiter.etcd import Etcd, Put
-from arbiter.etcdconfig import EtcdConfig
-from arbiter.etcdkeeper import EtcdKeeper, Moved, names_in
-from arbiter.leads import Leads
-from arbiter.sharing import SharedService
-from arbiter.store import StoreError
+from arbiter.etcd.client import Etcd, Put
+from arbiter.etcd.config import EtcdConfig
+from arbiter.etcd.keeper import EtcdKeeper, Moved, names_in
+from arbiter.etcd.leadership import Leads
+from arbiter.serving.sharing import SharedService
+from arbiter.votes.store import StoreError
+from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import ArbiterConfig
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
-from hamgr.links.arbiter import ArbiterSession
+from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.links.codec import Codec
 from hamgr.links.keys import Keys
 from hamgr.links.seal import Key

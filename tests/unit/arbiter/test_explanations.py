@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 import arbiter.explanations as module
-from arbiter.choice import Side
-from arbiter.decide import VOTED, Explain, NodeView
 from arbiter.explaining import shown
 from arbiter.explanations import DATABASE, KEPT, Explanations, read
 from hamgr.core.messages import ArbiterReport
+from hamgr.core.tiebreak.choice import Side
+from hamgr.core.tiebreak.decide import VOTED, Explain, NodeView
 
 REPORT = ArbiterReport(1, 4, "b", claim=5, alive=("a",), nodes=("a", "b"), health=2)
 VOTE = Explain(

@@ -14,7 +14,7 @@ import pytest
 from arbiter_host import token, write_config
 from test_strangers import counted, running
 
-from arbiter.refusals import LOG_INTERVAL, Refusals
+from arbiter.serving.refusals import LOG_INTERVAL, Refusals
 from hamgr.links.token import parse_token
 
 Place = tuple[str, int]

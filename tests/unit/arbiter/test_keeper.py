@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.decide import VoteBook
-from arbiter.desk import ClusterDesk, NodeSession
-from arbiter.keeper import SqliteKeeper
-from arbiter.store import SqliteStore, StoreError
+from arbiter.serving.handler import ClusterDesk, NodeSession
+from arbiter.votes.keeper import SqliteKeeper
+from arbiter.votes.store import SqliteStore, StoreError
+from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
-from hamgr.links.arbiter import ARBITER, LINK
+from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.links.codec import Codec
 
 KEYS = {1: b"k" * 32}

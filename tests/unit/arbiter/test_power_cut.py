@@ -13,16 +13,16 @@ from pathlib import Path
 import pytest
 from recorded import CALLS, NEEDS_STRACE, Moment, moments
 
-from arbiter.mark import MARK
-from arbiter.store import DATABASE, SqliteStore
+from arbiter.votes.rollback_check import MARK
+from arbiter.votes.store import DATABASE, SqliteStore
 
 pytestmark = NEEDS_STRACE
 
 VOTES = """
 import os, sys
 from pathlib import Path
-from arbiter.decide import VoteBook
-from arbiter.store import SqliteStore
+from hamgr.core.tiebreak.decide import VoteBook
+from arbiter.votes.store import SqliteStore
 store = SqliteStore(Path(sys.argv[1]))
 for epoch in map(int, sys.argv[2:]):
     os.write(1, b"asked %d\\n" % epoch)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from arbiter.seats import Seats
+from hamgr.core.tiebreak.seats import Seats
 
 ORIGINAL, COPY, RESTARTED = 7, 8, 9
 DEADTIME = 1.0

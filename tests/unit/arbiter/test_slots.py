@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from arbiter.slots import SlotWatch, Turn
+from hamgr.core.tiebreak.slots import SlotWatch, Turn
 
 DEADTIME = 4.0
 

@@ -12,17 +12,17 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.decide import VoteBook
-from arbiter.store import SqliteStore, StoreError
+from arbiter.votes.store import SqliteStore, StoreError
 from hamgr.core.messages import ClusterState, RosterEntry, Stamp, Standing
+from hamgr.core.tiebreak.decide import VoteBook
 
 BOOK = VoteBook(True, 7, "b", ClusterState(Stamp(7, 2), "b", (RosterEntry("a", 2**63 + 5, Standing.FENCED),)))
 
 VOTE_FOR_EVER = """
 import sys
 from pathlib import Path
-from arbiter.decide import VoteBook
-from arbiter.store import SqliteStore
+from hamgr.core.tiebreak.decide import VoteBook
+from arbiter.votes.store import SqliteStore
 store = SqliteStore(Path(sys.argv[1]))
 epoch = store.load("c").vote_epoch
 while True:

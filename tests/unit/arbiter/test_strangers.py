@@ -22,14 +22,14 @@ import pytest
 from arbiter_host import REPORT, Member, free_ports, joined, speaking, token, write_config
 from cryptography.x509 import load_pem_x509_certificate
 
-from arbiter.authority import certify, make_authority, serial_of
-from arbiter.door import RELAYED
-from arbiter.handshakes import reason_of
-from arbiter.pace import BURST, Pace
-from arbiter.refusals import MOST_REASONS, Refusals
-from arbiter.registry import Registry
+from arbiter.enrolment.authority import certify, make_authority, serial_of
+from arbiter.enrolment.registry import Registry
+from arbiter.serving.admission import RELAYED
+from arbiter.serving.handshakes import reason_of
+from arbiter.serving.rate_limit import BURST, Pace
+from arbiter.serving.refusals import MOST_REASONS, Refusals
+from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterReport, Packet
-from hamgr.links.arbiter import ARBITER, LINK
 from hamgr.links.codec import Codec
 from hamgr.links.identity import ARBITER_NAME, Identity
 from hamgr.links.issuing import new_secret, private_pem, public_pem
@@ -62,7 +62,7 @@ def running(path: Path, log: Path, **environment: str) -> Iterator[subprocess.Po
 def refused(path: Path) -> dict[str, int]:
     """What the one that serves has counted."""
     from arbiter.config import load
-    from arbiter.control import ask
+    from arbiter.serving.control import ask
 
     found: dict[str, int] = ask(load(path).state_dir, {"do": "status"})["refused"]
     return found

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.binding import MACHINE
 from hamgr.core.effects import InitialisedRecord, VoteRecord
-from hamgr.store import StateStore
+from hamgr.state.binding import MACHINE
+from hamgr.state.store import StateStore
 
 HAMGR = Path(sys.executable).parent / "hamgr"
 EXAMPLE = Path(__file__).parents[3] / "docs" / "example.toml"

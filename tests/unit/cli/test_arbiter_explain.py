@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.choice import Side
-from arbiter.decide import Explain
 from arbiter.explanations import Explanations
 from hamgr.cli.main import main
+from hamgr.core.tiebreak.choice import Side
+from hamgr.core.tiebreak.decide import Explain
 from hamgr.links.keyfile import write_key_file
 
 CONFIG = """

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.arbiter_session import joining
 from hamgr.cli.main import main
-from hamgr.config.edit import with_arbiter
+from hamgr.config.change.edit import with_arbiter
 from hamgr.config.toml import load
-from hamgr.links import joining
 from hamgr.links.identity import Identity, read_identity
 from hamgr.links.token import SECRET_BYTES, Token
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.heartbeat.build import config_of
-from hamgr.config.heartbeat.draft import Draft
-from hamgr.config.heartbeat.here import Here
+from hamgr.config.linuxha.build import config_of
+from hamgr.config.linuxha.draft import Draft
+from hamgr.config.linuxha.this_machine import Here
 from hamgr.config.model import Config
 from hamgr.config.problems import ConfigError
 from hamgr.resources.kinds import RESOURCE_KINDS

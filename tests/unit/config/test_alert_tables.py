@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.alerts import ALARMING
 from hamgr.config.local import local_warnings
 from hamgr.config.model import AlertConfig, Config, MailConfig, ProgramConfig, WebhookConfig
+from hamgr.config.tables.alerts import ALARMING
 from hamgr.config.toml import ConfigError, load
 from hamgr.core.effects import Kind
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.change import change, impossible
+from hamgr.config.change.difference import change, impossible
 from hamgr.config.model import Config
 from hamgr.config.toml import parse
 

@@ -6,7 +6,7 @@ import tomllib
 
 import pytest
 
-from hamgr.config.edit import EditError, NewNode, with_node, without_node
+from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
 
 TEXT = """# Our cluster.
 [cluster]

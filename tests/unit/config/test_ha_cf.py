@@ -11,9 +11,9 @@ from hadir import TWO_NODES, ha_dir, machine, mistakes, notes, read
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from hamgr.config.heartbeat.build import config_of
-from hamgr.config.heartbeat.directives import DIRECTIVES
-from hamgr.config.heartbeat.values import seconds
+from hamgr.config.linuxha.build import config_of
+from hamgr.config.linuxha.directives import DIRECTIVES
+from hamgr.config.linuxha.values import seconds
 from hamgr.config.model import Config, WatchdogConfig
 from hamgr.config.problems import ConfigError
 from hamgr.resources.kinds import RESOURCE_KINDS

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from hadir import TWO_NODES, ha_dir, machine, mistakes, read
 
-from hamgr.config.heartbeat.build import config_of
+from hamgr.config.linuxha.build import config_of
 
 VIP = {"address": "10.0.0.77"}
 

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from hadir import AUTHKEYS, SAMPLES, ha_dir, machine, read, sample
 
-from hamgr.config.heartbeat.here import Here
-from hamgr.config.heartbeat.toml_out import text_of
+from hamgr.config.linuxha.this_machine import Here
+from hamgr.config.linuxha.toml_out import text_of
 from hamgr.config.source import load
 from hamgr.config.toml import load as load_toml
 from hamgr.links.keys import load_keys

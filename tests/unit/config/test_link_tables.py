@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.links import LINK_KINDS as CONFIGURED_KINDS
 from hamgr.config.model import Config, LinkConfig, PingConfig
+from hamgr.config.tables.links import LINK_KINDS as CONFIGURED_KINDS
 from hamgr.config.toml import ConfigError, load
 from hamgr.links.link import LINK_KINDS
 

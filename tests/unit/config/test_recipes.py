@@ -9,8 +9,8 @@ import pytest
 
 from hamgr.config.toml import load, warnings
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.kinds.ocf import agent_of, parameters_of
-from hamgr.resources.ocf_advice import mistakes
+from hamgr.resources.ocf.advice import mistakes
+from hamgr.resources.ocf.kind import agent_of, parameters_of
 
 DOCS = Path(__file__).parents[3] / "docs"
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.change import impossible
+from hamgr.config.change.difference import impossible
 from hamgr.config.local import local_warnings
 from hamgr.config.model import Config, SelfFence, WatchdogConfig
 from hamgr.config.toml import ConfigError, load, warnings

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from hadir import ha_dir, machine, mistakes, read
 
-from hamgr.config.heartbeat.here import Here, this_machine
+from hamgr.config.linuxha.this_machine import Here, this_machine
 from hamgr.config.problems import ConfigError, NotYet
 
 NODES = "node a b\nauto_failback on\nstonith_host * null a b\n"

@@ -40,7 +40,9 @@ def test_no_vote_before_the_epoch_is_learned() -> None:
 
 def test_a_vote_that_may_have_been_given_before_a_wipe_is_not_given_again() -> None:
     learned = Durable().apply(InitialisedRecord(5))
-    election = Election(THREE, "a", learned.epoch, learned.voted_for, learned.initialised)
+    election = Election(
+        ThisNode(THREE, "a", 1, "", 0, 0.0), learned.epoch, learned.voted_for, learned.initialised, ClusterState()
+    )
     assert election.may_vote("b", 5) != ""
     assert election.may_vote("b", 6) == ""
 

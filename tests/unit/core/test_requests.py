@@ -157,7 +157,9 @@ def test_nobody_waits_for_ever() -> None:
 
 def test_an_answer_that_waits_for_a_record_is_not_lost_with_it() -> None:
     node = Asked().nodes["a"]
-    node.records.note_barriers([Persist(70, StandbyRecord(True)), Reply(5, True, "done")])
+    node.outbox.emit(Persist(70, StandbyRecord(True)))
+    node.outbox.emit(Reply(5, True, "done"))
+    node.records.note_barriers()
     replies = [effect for effect in node.step(6.0, PersistFailed(70, "no space left")) if isinstance(effect, Reply)]
     assert [(reply.request, reply.done) for reply in replies] == [(5, False)]
     assert "no space left" in replies[0].text

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.binding import adopt, bind
 from hamgr.core.effects import FenceRecord, InitialisedRecord, StagedRecord, StandbyRecord, StateRecord, VoteRecord
 from hamgr.core.messages import ClusterState, Stamp
-from hamgr.hardware import Hardware
-from hamgr.store import StateStore, StoreError, initialise
+from hamgr.machine.hardware import Hardware
+from hamgr.state.binding import adopt, bind
+from hamgr.state.store import StateStore, StoreError, initialise
 
 ONE, TWO, THREE = "52:54:00:00:00:01", "52:54:00:00:00:02", "52:54:00:00:00:03"
 HERE = Hardware("4c4c4544-0042-3510-8056-b7c04f4d3532", frozenset({ONE, TWO}))

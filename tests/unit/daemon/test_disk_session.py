@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from arbiter.explaining import kept, shown
+from hamgr.arbiter_session.disk import DiskSession
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
 from hamgr.disk.device import Device
 from hamgr.disk.making import make
-from hamgr.diskarbiter import DiskSession
 
 NODES = ("a", "b")
 RACES = int(os.environ.get("HAMGR_RACES", "15"))
@@ -140,7 +140,7 @@ async def test_of_two_nodes_that_ask_at_once_exactly_one_gets_the_vote_again_and
 async def test_no_epoch_has_two_votes_when_the_processes_are_killed_in_the_middle(
     two_ends: tuple[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hamgr.diskarbiter.RESTART", 0.02)
+    monkeypatch.setattr("hamgr.arbiter_session.disk.RESTART", 0.02)
     rng = random.Random(2)
     async with pair(two_ends, tmp_path) as nodes:
         for _ in range(RACES):

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from hamgr.config.toml import load
-from hamgr.examination import unready
+from hamgr.health.node_check import unready
 from hamgr.links.keyfile import write_key_file
 from hamgr.links.keys import load_keys
 from hamgr.resources.kinds import RESOURCE_KINDS

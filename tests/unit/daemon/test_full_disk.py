@@ -12,7 +12,7 @@ import pytest
 
 from hamgr.core.effects import StandbyRecord, StateRecord, TrialRecord
 from hamgr.core.messages import ClusterState, RosterEntry, Stamp
-from hamgr.store import StateStore, StoreError
+from hamgr.state.store import StateStore, StoreError
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a file system of its own needs root")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.hardware import Hardware, Likeness, board_number, look
+from hamgr.machine.hardware import Hardware, Likeness, board_number, look
 
 BOARD, OTHER_BOARD = "4c4c4544-0042-3510-8056-b7c04f4d3532", "564d8c3e-57c3-9a21-5b2f-9c1e0a7d44f1"
 ONE, TWO, THREE = "52:54:00:00:00:01", "52:54:00:00:00:02", "52:54:00:00:00:03"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hamgr.health import Health
+from hamgr.health.score import Health
 
 DOWN = "interface eth0 is down"
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import HealthCheckConfig
-from hamgr.health_checks import HealthChecks, _Check
+from hamgr.health.checks import HealthChecks, _Check
 
 QUICK = 0.02
 """Seconds between two runs."""

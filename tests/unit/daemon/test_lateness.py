@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from hamgr.lateness import Lateness
+from hamgr.machine.lateness import Lateness
 
 
 def noted(*seconds: float) -> Lateness:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.logs import WAITING, LogFile, LogThread, Syslog, log_to
+from hamgr.machine.logs import WAITING, LogFile, LogThread, Syslog, log_to
 
 F_SETPIPE_SZ = 1031
 
@@ -55,7 +55,7 @@ def _drain(reader: int) -> None:
 
 LEAVES = """
 import logging, sys
-from hamgr.logs import log_to
+from hamgr.machine.logs import log_to
 sys.stdin.readline()
 lines = log_to(sys.stderr, logging.INFO)
 logging.getLogger("hamgr").info("left cleanly")

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.config.change.switch_config import put_in_place, unwritable
 from hamgr.config.model import Config
 from hamgr.config.toml import digest, parse
 from hamgr.core.effects import StagedRecord, StateRecord
 from hamgr.core.messages import ClusterState, ConfigStamp, Stamp
-from hamgr.placing import put_in_place, unwritable
-from hamgr.store import StateStore, StoreError
+from hamgr.state.store import StateStore, StoreError
 
 TEXT = """
 [cluster]

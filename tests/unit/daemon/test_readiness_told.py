@@ -14,17 +14,17 @@ from typing import Any
 
 import pytest
 
-from hamgr import readiness
 from hamgr.config.toml import load
 from hamgr.core.effects import Kind
 from hamgr.core.messages import FenceNews, Packet
 from hamgr.core.status import ArbiterStatus, NodeStatus, Status
+from hamgr.health import readiness
+from hamgr.health.readiness import Readiness
 from hamgr.links.codec import Codec
 from hamgr.links.keyfile import write_key_file
 from hamgr.links.keys import load_keys
-from hamgr.readiness import Readiness
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.store import StateStore, Writer
+from hamgr.state.store import StateStore, Writer
 
 CONFIG = """
 [cluster]

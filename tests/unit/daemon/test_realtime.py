@@ -12,7 +12,7 @@ import pytest
 PROGRAM = """
 import json, os, subprocess, sys, threading
 from pathlib import Path
-from hamgr.realtime import enter
+from hamgr.machine.realtime import enter
 stay = threading.Event()
 threading.Thread(target=stay.wait, daemon=True).start()
 got = enter(3, lock="only-scheduled" not in sys.argv)

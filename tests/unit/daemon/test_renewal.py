@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.renewal import Renewal
+from hamgr.arbiter_session.renewal import Renewal
 
 Caplog = pytest.LogCaptureFixture
 
@@ -21,10 +21,10 @@ def program(tmp_path: Path, text: str) -> list[str]:
 
 
 async def told(renewal: Renewal, caplog: Caplog, times: int = 1) -> list[str]:
-    caplog.set_level(logging.INFO, "hamgr.renewal")
+    caplog.set_level(logging.INFO, "hamgr.arbiter_session.renewal")
     for _ in range(times):
         await asyncio.wait_for(renewal._ask(), 10)
-    return [record.getMessage() for record in caplog.records if record.name == "hamgr.renewal"]
+    return [record.getMessage() for record in caplog.records if record.name == "hamgr.arbiter_session.renewal"]
 
 
 async def test_what_was_renewed_is_told_and_what_is_good_is_not(tmp_path: Path, caplog: Caplog) -> None:
@@ -42,6 +42,6 @@ async def test_a_failure_is_told_once_as_long_as_it_is_the_same(tmp_path: Path, 
 async def test_a_program_that_hangs_holds_nothing_up(
     tmp_path: Path, caplog: Caplog, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hamgr.renewal.PATIENCE", 0.2)
+    monkeypatch.setattr("hamgr.arbiter_session.renewal.PATIENCE", 0.2)
     hangs = Renewal(tmp_path / "id", tmp_path / "c", program(tmp_path, "exec sleep 60"))
     assert await told(hangs, caplog) == ["the certificate at the arbiter was not looked at: it did not end in time"]

@@ -25,9 +25,9 @@ from hamgr.core.effects import (
 )
 from hamgr.core.election import UNKNOWN_VOTE
 from hamgr.core.messages import ClusterState, PastFence, RosterEntry, Shot, Stamp, Standing
-from hamgr.resources.mark import Mark
 from hamgr.resources.resource import Surroundings
-from hamgr.store import StateStore, StoreError, Writer, initialise
+from hamgr.resources.start_marks import Mark
+from hamgr.state.store import StateStore, StoreError, Writer, initialise
 
 STATE = ClusterState(
     Stamp(4, 2),

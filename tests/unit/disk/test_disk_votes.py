@@ -6,8 +6,8 @@ import itertools
 
 import pytest
 
-from arbiter.ballot import Slip
 from hamgr.core.messages import Stamp
+from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.records import BLOCK, SLOTS, STATE_BLOCKS, Damaged, blank
 from hamgr.disk.votes import (
     COPIES,

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from arbiter.ballot import Slip
 from hamgr.cli.main import main
+from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.device import Device, header_for
 from hamgr.disk.examine import faults
 from hamgr.disk.making import make, renew_votes

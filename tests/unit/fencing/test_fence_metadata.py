@@ -6,7 +6,7 @@ import pytest
 
 from hamgr.fencing.metadata import parse
 from hamgr.fencing.parameters import problems
-from hamgr.selfdescription import DEEPEST, LONGEST, MetadataError
+from hamgr.machine.agent_xml import DEEPEST, LONGEST, MetadataError
 
 XML = """<?xml version="1.0" ?>
 <resource-agent name="fence_x" shortdesc="x">

@@ -15,8 +15,8 @@ from pathlib import Path
 import pytest
 
 from hamgr.guard import orders
-from hamgr.guarding import Guarding, GuardSettings
-from hamgr.resources.mark import machine_life
+from hamgr.guard.client import Guarding, GuardSettings
+from hamgr.resources.start_marks import machine_life
 
 DEADLINE = 10.0
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.heartbeat.build import config_of
-from hamgr.config.heartbeat.here import Here
+from hamgr.config.linuxha.build import config_of
+from hamgr.config.linuxha.this_machine import Here
 from hamgr.config.toml import load
 from hamgr.lab.files import arbiter_toml, hamgr_toml, write
 from hamgr.lab.namespaces import LabError

@@ -14,13 +14,13 @@ from pathlib import Path
 import grpc
 import pytest
 
-from arbiter.keeper import SqliteKeeper
-from arbiter.service import ArbiterService
-from arbiter.store import SqliteStore
+from arbiter.serving.service import ArbiterService
+from arbiter.votes.keeper import SqliteKeeper
+from arbiter.votes.store import SqliteStore
+from hamgr.arbiter_session.stream import ARBITER, CLUSTER, LINK, ArbiterSession, _said
 from hamgr.config.model import ArbiterConfig
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Packet
 from hamgr.links.acceptor import MAX_STRANGERS
-from hamgr.links.arbiter import ARBITER, CLUSTER, LINK, ArbiterSession, _said
 from hamgr.links.codec import Codec, Rejected, RejectReason
 from hamgr.links.keys import Keys
 from hamgr.links.seal import Key
@@ -241,7 +241,7 @@ async def silent(port: int) -> AsyncIterator[grpc.aio.StreamStreamCall[pb.Frame,
 
 
 async def test_a_session_without_a_report_is_ended(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("arbiter.service.FIRST_REPORT", 0.2)
+    monkeypatch.setattr("arbiter.serving.service.FIRST_REPORT", 0.2)
     async with real_arbiter(tmp_path) as port, silent(port) as call:
         with pytest.raises(grpc.aio.AioRpcError, match=r"no report within 0\.2 s"):
             await asyncio.wait_for(call.read(), DEADLINE)

@@ -17,7 +17,7 @@ pytestmark = [
     ),
 ]
 
-ASK = "from hamgr.links.kernel import *; print(repr(interfaces(Netlink())['eth1'].broadcast))"
+ASK = "from hamgr.machine.interfaces import *; print(repr(interfaces(Netlink())['eth1'].broadcast))"
 
 
 @pytest.mark.parametrize(("own", "expected"), [("10.0.0.1/24 broadcast +", "10.0.0.255"), ("10.0.0.1/24", "")])

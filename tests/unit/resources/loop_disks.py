@@ -12,8 +12,8 @@ import pytest
 
 from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
+from hamgr.machine.mounts import mounted, top
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.mounts import mounted, top
 from hamgr.resources.resource import Resource, Surroundings
 
 

@@ -254,7 +254,7 @@ async def test_the_site_is_named_to_the_server() -> None:
 
 async def test_a_server_that_sends_a_byte_now_and_then_does_not_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     """It must not hold a thread for as long as it likes."""
-    monkeypatch.setattr("hamgr.resources.check.CONNECT_TIMEOUT", 0.3)
+    monkeypatch.setattr("hamgr.resources.check.check.CONNECT_TIMEOUT", 0.3)
     gone = asyncio.Event()
 
     async def drip(_reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -280,7 +280,7 @@ async def test_a_server_that_sends_a_byte_now_and_then_does_not_answer(monkeypat
 
 
 async def test_forty_servers_that_hang_keep_no_other_check_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hamgr.resources.check.CONNECT_TIMEOUT", 1.0)
+    monkeypatch.setattr("hamgr.resources.check.check.CONNECT_TIMEOUT", 1.0)
     with socket.create_server(("127.0.0.1", 0), backlog=200) as silent, web() as port:
         hanging = resource("http", url=f"http://127.0.0.1:{silent.getsockname()[1]}/")
         asked = [asyncio.create_task(hanging.status()) for _ in range(40)]

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.check_rules import Halted, Step, Trial, Tried
-from hamgr.resources.lsb import Lsb
+from hamgr.resources.conformance import Halted, Step, Trial, Tried
+from hamgr.resources.program.lsb import Lsb
 from hamgr.resources.resource import Surroundings
 
 SCRIPT = """#!/bin/sh

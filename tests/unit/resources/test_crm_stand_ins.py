@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.resources.ocf_calls import STAND_INS
+from hamgr.resources.ocf.calls import STAND_INS
 
 Call = Callable[..., "subprocess.CompletedProcess[str]"]
 

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 from loop_disks import Disk, is_mounted, needs_disk, run
 
-from hamgr.resources import exclusive
-from hamgr.resources.disks import number_of
-from hamgr.resources.mounts import mounted
+from hamgr.machine.disks import number_of
+from hamgr.machine.mounts import mounted
+from hamgr.resources.filesystem import exclusive
 from hamgr.resources.resource import ResourceError, ResourceStatus
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED

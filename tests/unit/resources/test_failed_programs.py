@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import OptionValue, ResourceConfig
+from hamgr.machine.processes import all_alive
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.processes import all_alive
 from hamgr.resources.resource import Explaining, Resource, ResourceError, ResourceStatus, Surroundings
 
 KINDS: dict[str, Callable[[str], dict[str, OptionValue]]] = {

@@ -11,10 +11,10 @@ import pytest
 from loop_disks import Disk, is_mounted, needs_disk, run
 
 from hamgr.guard import ending
-from hamgr.resources.disks import Device
+from hamgr.machine.disks import Device
+from hamgr.machine.mounts import below, mounted, parse, top
+from hamgr.machine.processes import users_of
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.mounts import below, mounted, parse, top
-from hamgr.resources.processes import users_of
 from hamgr.resources.resource import Guarded, ResourceError, ResourceStatus
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED

@@ -6,8 +6,8 @@ import ipaddress
 
 import pytest
 
-from hamgr.resources.findif import parse, place
-from hamgr.resources.kernel import Card, Held
+from hamgr.machine.addresses import Card, Held
+from hamgr.resources.address.findif import parse, place
 from hamgr.resources.resource import ResourceError
 
 LO = Card(1, "lo", True, True, loopback=True)

@@ -14,10 +14,10 @@ import pytest
 
 from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
+from hamgr.machine.spare import spare
 from hamgr.resources.group import GroupRunner
 from hamgr.resources.resource import ResourceKind, ResourceStatus, Surroundings
-from hamgr.resources.started import StartRecord
-from hamgr.spare import spare
+from hamgr.resources.started_groups import StartRecord
 
 Reports = asyncio.Queue[tuple[GroupState, str]]
 
@@ -258,7 +258,7 @@ async def test_a_monitor_that_can_t_ask_is_no_failure(make) -> None:
 async def test_a_script_that_could_make_no_process_has_not_answered(make, monkeypatch: pytest.MonkeyPatch) -> None:
     group = await make()
     await group.started()
-    monkeypatch.setattr("hamgr.resources.program.room_for_a_script", lambda: (group.here / "room").exists())
+    monkeypatch.setattr("hamgr.resources.execution.room_for_a_script", lambda: (group.here / "room").exists())
     (group.here / "script").write_text("#!/bin/sh\necho 'sh: 0: Cannot fork' >&2\nexit 3\n")
     group.runner.probe()
     assert "could make no process" in await asyncio.wait_for(group.waits.get(), 20)

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.heartbeat import INIT_DIR, candidates
+from hamgr.machine.processes import find
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.processes import find
+from hamgr.resources.program.linuxha import INIT_DIR, candidates
 from hamgr.resources.resource import Resource, ResourceError, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED
@@ -141,7 +141,7 @@ async def test_a_script_without_a_status_runs_from_its_start_to_its_stop(
 async def test_what_was_started_before_the_boot_does_not_run(script: Make, monkeypatch: pytest.MonkeyPatch) -> None:
     service = script(NO_STATUS)
     await service.start()
-    monkeypatch.setattr("hamgr.resources.mark.machine_life", lambda: "another")
+    monkeypatch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
     assert await script(NO_STATUS).status() is STOPPED
 
 
@@ -199,7 +199,7 @@ def test_resource_d_comes_before_init_d() -> None:
 async def test_a_script_of_init_d_is_found_there(ha_dir: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     init = tmp_path / "init.d"
     init.mkdir()
-    monkeypatch.setattr("hamgr.resources.heartbeat.INIT_DIR", init)
+    monkeypatch.setattr("hamgr.resources.program.linuxha.INIT_DIR", init)
     (init / "service").write_text("#!/bin/sh\nexit 0\n")
     (init / "service").chmod(0o755)
     service = build(ha_dir, tmp_path, "service")

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.lsb import Lsb
+from hamgr.resources.program.lsb import Lsb
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 Make = Callable[..., Lsb]
@@ -220,5 +220,5 @@ async def test_after_a_stop_and_a_boot_a_missing_script_is_stopped(
     (tmp_path / "gone").rename(tmp_path / "service")
     await resource.start()
     (tmp_path / "service").unlink()
-    monkeypatch.setattr("hamgr.resources.mark.machine_life", lambda: "another")
+    monkeypatch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
     assert await lsb(tmp_path, str(tmp_path / "service")).status() is ResourceStatus.STOPPED

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.resources.mark import Mark, machine_life
 from hamgr.resources.resource import ResourceError, Surroundings
+from hamgr.resources.start_marks import Mark, machine_life
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_what_was_written_last_is_read(mark: Mark) -> None:
 
 def test_a_boot_forgets_it(mark: Mark, monkeypatch: pytest.MonkeyPatch) -> None:
     mark.write("begun")
-    monkeypatch.setattr("hamgr.resources.mark.machine_life", lambda: "another")
+    monkeypatch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
     assert mark.read() == ""
 
 

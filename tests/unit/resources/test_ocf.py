@@ -10,9 +10,9 @@ import pytest
 
 from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
-from hamgr.resources import ocf_calls
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import Ocf
+from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf.primitive import Ocf
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 Make = Callable[..., Ocf]

@@ -12,8 +12,8 @@ from hamgr.config.local import check_local, examine_local, examine_warnings
 from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load
 from hamgr.links.keyfile import write_key_file
-from hamgr.resources import ocf_advice
 from hamgr.resources.kinds import RESOURCE_KINDS
+from hamgr.resources.ocf import advice as ocf_advice
 
 METADATA = """<resource-agent name="db"><parameters>
 <parameter name="path" required="1"><content type="string"/></parameter>

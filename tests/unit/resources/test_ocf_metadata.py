@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.resources.ocf_metadata import Action, parse, seconds
-from hamgr.selfdescription import MetadataError
+from hamgr.machine.agent_xml import MetadataError
+from hamgr.resources.ocf.metadata import Action, parse, seconds
 
 WHOLE = b"""<?xml version="1.0"?>
 <!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import OptionValue, ResourceConfig
-from hamgr.resources import ocf_calls
+from hamgr.machine.processes import find
+from hamgr.resources.descendants import Offspring, inheriting
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.offspring import Offspring, inheriting
-from hamgr.resources.processes import find
+from hamgr.resources.ocf import calls as ocf_calls
 from hamgr.resources.resource import Explaining, Resource, ResourceError, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED
@@ -192,7 +192,7 @@ async def test_with_the_state_directory_and_the_script_gone_it_still_runs(servic
 CHILD = """
 import asyncio, subprocess, sys
 from pathlib import Path
-from hamgr.resources.offspring import Offspring
+from hamgr.resources.descendants import Offspring
 one = Offspring(Path(sys.argv[1]))
 guard = subprocess.Popen(["sleep", "1000"])
 print(len(asyncio.run(one.alive())))

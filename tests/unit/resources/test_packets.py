@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 
-from hamgr.resources.packets import (
+from hamgr.resources.address.packets import (
     ARP_REPLY,
     advertiser,
     announcements,

@@ -16,9 +16,9 @@ import pytest
 
 from hamgr.config.model import ResourceConfig
 from hamgr.guard import ending
+from hamgr.machine.processes import find
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.process import ForegroundProgram
-from hamgr.resources.processes import find
+from hamgr.resources.program.process import ForegroundProgram
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED
@@ -93,7 +93,7 @@ async def test_it_outlives_a_hamgrd_that_is_killed(program: Make, tmp_path: Path
 import asyncio, os
 from pathlib import Path
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.process import ForegroundProgram
+from hamgr.resources.program.process import ForegroundProgram
 from hamgr.resources.resource import Surroundings
 async def main():
     command = ["sh", "-c", "echo $$ > {tmp_path}/pid; exec sleep 1000"]
@@ -208,7 +208,7 @@ async def test_what_ran_before_the_boot_does_not_run(
     os.killpg(pid(tmp_path), signal.SIGKILL)
     await until(lambda: not alive(pid(tmp_path)))
     with monkeypatch.context() as patch:
-        patch.setattr("hamgr.resources.mark.machine_life", lambda: "another")
+        patch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
         assert await program().status() is STOPPED
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.resources.program import CantRun, Finished, run
+from hamgr.resources.execution import CantRun, Finished, run
 
 Run = Callable[..., Awaitable[Finished]]
 

@@ -11,9 +11,9 @@ import pytest
 from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
 from hamgr.guard import ending
-from hamgr.resources import ocf_calls
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.promotable import Promotable
+from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf.promotable import Promotable
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 AGENT = """#!/bin/sh

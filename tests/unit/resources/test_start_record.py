@@ -11,8 +11,8 @@ from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
 from hamgr.resources.group import GroupRunner
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.started import NOTED, StartRecord, started_groups
-from hamgr.store import StateStore
+from hamgr.resources.started_groups import NOTED, StartRecord, started_groups
+from hamgr.state.store import StateStore
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ async def test_a_start_is_known_until_a_stop_or_a_boot(store: StateStore, monkey
     assert next_daemon(store) == {"web", "db"}
     await StartRecord(store.path, "web").ended()
     assert next_daemon(store) == {"db"}
-    monkeypatch.setattr("hamgr.resources.mark.machine_life", lambda: "another")
+    monkeypatch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
     assert next_daemon(store) == set()
 
 

@@ -15,8 +15,8 @@ from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
 from hamgr.resources.group import GroupRunner
 from hamgr.resources.resource import ResourceError, ResourceKind, ResourceStatus, Surroundings
-from hamgr.resources.systemd import Systemd
-from hamgr.resources.units import remove_strays
+from hamgr.resources.systemd.unit import Systemd
+from hamgr.resources.systemd.units import remove_strays
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(why_not() != "", reason=why_not())]
 
@@ -117,9 +117,9 @@ import asyncio
 from pathlib import Path
 from hamgr.config.model import ResourceConfig
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.systemd import Systemd
-from hamgr.resources.units import remove_strays
-from hamgr.resources.units import Places
+from hamgr.resources.systemd.unit import Systemd
+from hamgr.resources.systemd.units import remove_strays
+from hamgr.resources.systemd.units import Places
 
 async def main():
     told = asyncio.Queue()
@@ -146,8 +146,8 @@ def test_without_the_bus_systemd_is_asked_by_its_private_socket(machine: Booted)
 
 
 async def test_without_systemd_it_is_said(tmp_path: Path) -> None:
-    from hamgr.resources import units
-    from hamgr.resources.units import Places
+    from hamgr.resources.systemd import units
+    from hamgr.resources.systemd.units import Places
 
     places = Places(tmp_path / "a", tmp_path / "b", tmp_path / "c")
     one = Systemd(ResourceConfig("x", "systemd", {"unit": "x"}), Surroundings(state_dir=tmp_path), places)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.resources.kinds.systemd import KIND, full_name
+from hamgr.resources.systemd.kind import KIND, full_name
 
 CHECK = {option.name: option.check for option in KIND.options}
 

@@ -10,8 +10,8 @@ from booted import Booted, NotBooted, why_not
 
 from hamgr.config.local import examine_warnings
 from hamgr.config.toml import parse
-from hamgr.resources import unit_timeouts
 from hamgr.resources.kinds import RESOURCE_KINDS
+from hamgr.resources.systemd import unit_timeouts
 
 booted = [pytest.mark.root, pytest.mark.skipif(why_not() != "", reason=why_not())]
 

@@ -23,7 +23,7 @@ SILENT = {"keeper.ASK_INTERVAL": 1000.0}
 
 ANNOUNCE = """
 import ipaddress, socket, sys
-from hamgr.resources.packets import announcements
+from hamgr.resources.address.packets import announcements
 with socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0) as out:
     out.bind(("eth0", 0))
     for frame in announcements(out.getsockname()[4], ipaddress.ip_address(sys.argv[1])):

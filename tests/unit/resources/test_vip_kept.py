@@ -156,7 +156,7 @@ MANY = """
 import asyncio, os, time
 from hamgr.config.model import ResourceConfig
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.vip import Vip
+from hamgr.resources.address.vip import Vip
 
 async def main():
     options = [{"address": f"10.9.{number // 250}.{number % 250 + 1}/16", "interface": "eth0"} for number in range(200)]
@@ -188,9 +188,9 @@ def test_two_hundred_addresses_start_within_a_second_and_share_their_sockets(net
 
 LOST = """
 import asyncio, subprocess
-from hamgr import netlink
+from hamgr.machine import netlink
 netlink.EVENT_BUFFER = 1
-from hamgr.resources.kernel import Kernel
+from hamgr.machine.addresses import Kernel
 
 async def main():
     kernel = Kernel.join()

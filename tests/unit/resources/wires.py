@@ -23,7 +23,7 @@ needs_namespaces = [
 RUN = """
 import asyncio, importlib, json, subprocess, sys
 from hamgr.config.model import ResourceConfig, RouteConfig
-from hamgr.resources.kept_routes import KeptRoutes
+from hamgr.resources.route.static_routes import KeptRoutes
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.resources.resource import ResourceError, Surroundings
 

@@ -1,0 +1,1 @@
+"""Who may speak for which cluster: tokens, certificates and their registry."""

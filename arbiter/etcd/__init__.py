@@ -1,0 +1,1 @@
+"""Keeps the arbiter's records in etcd, for several arbiter hosts."""

@@ -1,0 +1,1 @@
+"""Keeps each cluster's vote on this host's disk."""

@@ -1,0 +1,1 @@
+"""A node's way to its arbiter, which is a third host or a disk."""

@@ -1,0 +1,1 @@
+"""Warns of what a configuration allows, and what will hurt one night."""

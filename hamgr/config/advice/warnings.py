@@ -1,0 +1,155 @@
+"""What is allowed in a configuration and will hurt one night: what will happen, and what to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hamgr.config.advice import arbiters, fences
+from hamgr.config.advice.networks import usual_network
+from hamgr.config.durations import show
+from hamgr.config.model import Config, LinkConfig, SelfFence
+from hamgr.config.problems import ConfigWarning
+from hamgr.config.tables import sites
+from hamgr.core.cluster import GroupSpec, NodeSpec
+
+
+def warnings(config: Config) -> list[ConfigWarning]:
+    """All of them, in the order of the file's sections."""
+    found = (
+        *(_votes, arbiters.warnings, _timing, _links, _self_fencing),
+        *(fences.warnings, fences.delays, fences.passwords, _groups, sites.warnings),
+    )
+    return [ConfigWarning(config.path, key, text) for check in found for key, text in check(config)]
+
+
+def _votes(config: Config) -> Iterator[tuple[str, str]]:
+    spec = config.spec
+    electorate = spec.electorate
+    if not spec.arbiter and electorate.evenly_split():
+        if spec.auto_tie_breaker:
+            happens = "the half with the auto_tie_breaker goes on, be it the one that can serve or not"
+        elif spec.two_node:
+            happens = "when the nodes lose each other, whoever fences first wins (two_node)"
+        else:
+            half, what = electorate.votes // 2, "nodes" if electorate.votes == len(spec.nodes) else "votes"
+            happens = f"a split into {half} and {half} {what} leaves no quorum, and every group stops"
+        yield "arbiter", f"no arbiter with an even number of votes: {happens}; add [arbiter] on a third host"
+    for node in spec.nodes:
+        if node.votes >= electorate.majority and not electorate.alone:
+            yield (
+                f"node.{node.name}.votes",
+                f"{node.votes} of {electorate.votes} votes are a quorum alone: without {node.name} the others run"
+                " nothing, and if its state directory is lost nobody can tell it what it has to know",
+            )
+    nodes_alone = electorate.votes - electorate.arbiter
+    if electorate.arbiter == 1 and nodes_alone % 2 and nodes_alone > 1:
+        yield (
+            "arbiter",
+            f"no split cuts {nodes_alone} votes of nodes into halves, and with the arbiter's a quorum needs"
+            f" {electorate.majority} of {electorate.votes} also while it is away, where {nodes_alone // 2 + 1} of"
+            f' {nodes_alone} would do; leave [arbiter] out, or say algorithm = "lms" in [quorum]',
+        )
+    if electorate.arbiter > 1:
+        yield (
+            "quorum.algorithm",
+            f'with "lms" the arbiter has {electorate.arbiter} of {electorate.votes} votes: while it is away, all nodes'
+            " that have a vote must be there, or every group stops",
+        )
+    if spec.arbiter and not spec.tie_breaker:
+        yield (
+            "arbiter.tie_breaker",
+            "no tie-breaker: when both sides of a split are equal in everything, the arbiter has no rule of "
+            f'yours to choose by; name the node that shall win, such as "{spec.nodes[0].name}"',
+        )
+
+
+def _timing(config: Config) -> Iterator[tuple[str, str]]:
+    times = config.spec.timing
+    if times.deadtime < 3 * times.keepalive:
+        yield (
+            "timing.deadtime",
+            f"deadtime {show(times.deadtime)} is under 3 keepalives of {show(times.keepalive)}: two lost packets "
+            f"get a healthy node fenced; set deadtime to {show(3 * times.keepalive)} or more",
+        )
+    if times.initdead < 2 * times.deadtime:
+        yield (
+            "timing.initdead",
+            f"initdead {show(times.initdead)} is under twice the deadtime {show(times.deadtime)}: a node that boots "
+            f"a little later is fenced at start; set initdead to {show(2 * times.deadtime)} or more",
+        )
+    if times.lease < 2 * times.deadtime:
+        yield (
+            "timing.lease",
+            f"lease {show(times.lease)} is under twice the deadtime {show(times.deadtime)}: groups may be stopped "
+            "while a new coordinator is still being elected; "
+            f"set lease to {show(2 * times.deadtime + times.settle)} or more",
+        )
+
+
+def _links(config: Config) -> Iterator[tuple[str, str]]:
+    if len(config.links) == 1:
+        name = config.links[0].name
+        yield (
+            "link",
+            f"only one link ({name}): one broken cable looks like a dead node, which is then fenced; "
+            "add a second link over other hardware",
+        )
+        return
+    for node in config.spec.names:
+        interfaces = {link.interfaces.get(node, "") for link in config.links if node in link.nodes}
+        if len(interfaces) == 1 and "" not in interfaces:
+            yield (
+                "link",
+                f"all links use interface {interfaces.pop()} on node {node}: when it fails, all links fail and a "
+                "node is fenced; put one link on another interface",
+            )
+            return
+    if all(link.addresses and _networks(link) == _networks(config.links[0]) for link in config.links):
+        yield (
+            "link",
+            "all links are in the same subnet: one broken switch cuts them all and a node is fenced; "
+            "put one link on another network",
+        )
+
+
+def _self_fencing(config: Config) -> Iterator[tuple[str, str]]:
+    for node in config.watchdogs if config.spec.two_node else ():
+        yield (
+            f"node.{node}.watchdog",
+            "without an arbiter the other of two nodes can't rely on it: each is a quorum alone, so neither's lease"
+            " ever ends; add [arbiter] on a third host",
+        )
+    if config.self_fence is SelfFence.NONE:
+        yield (
+            "cluster.self_fence",
+            "nothing ends what a node runs when its hamgrd is dead or hangs: its addresses stay until it is fenced;"
+            ' "stop" has them taken away when the lease is over',
+        )
+
+
+def _groups(config: Config) -> Iterator[tuple[str, str]]:
+    for group in config.spec.groups:
+        if len(group.nodes) == 1:
+            yield (
+                f"group.{group.name}.nodes",
+                f"only node {group.nodes[0]} may run group {group.name}: when it dies the group stays down; "
+                "name a second node",
+            )
+        elif group.needs:
+            able = [node.name for node in config.spec.nodes if node.name in (group.nodes or config.spec.names)]
+            fits = [name for name in able if _fits(group, config.spec.node(name))]
+            if len(fits) == 1:
+                yield (
+                    f"group.{group.name}.needs",
+                    f"only node {fits[0]} has room for group {group.name}: when it dies the group stays down; "
+                    "have a second node that could take it",
+                )
+
+
+def _fits(group: GroupSpec, node: NodeSpec) -> bool:
+    capacity = dict(node.capacity)
+    return all(amount <= capacity.get(what, 0) for what, amount in group.needs)
+
+
+def _networks(link: LinkConfig) -> set[str]:
+    return {usual_network(address) for address in link.addresses.values()}

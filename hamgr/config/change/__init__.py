@@ -1,0 +1,1 @@
+"""Changes a configuration: edits its text, compares two, and switches to a pushed one."""

@@ -1,0 +1,1 @@
+"""Reads the tables of hamgr.toml, one module a table."""

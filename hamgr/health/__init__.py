@@ -1,0 +1,1 @@
+"""How well this node is, and whether it could take over now."""

@@ -1,0 +1,1 @@
+"""`kind = "vip"`: an address that moves."""

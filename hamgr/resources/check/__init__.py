@@ -1,0 +1,1 @@
+"""Health checks of a service: the kinds `tcp`, `http` and `check`."""

@@ -1,0 +1,1 @@
+"""`kind = "filesystem"`: a file system that one machine mounts at a time."""

@@ -1,0 +1,1 @@
+"""`kind = "ocf"`: an agent with the OCF Resource Agent API."""

@@ -1,0 +1,1 @@
+"""Services that plain programs run: the kinds `lsb`, `heartbeat`, `command` and `process`."""

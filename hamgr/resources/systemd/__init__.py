@@ -1,0 +1,1 @@
+"""`kind = "systemd"`: a unit of systemd."""

@@ -1,0 +1,1 @@
+"""A node's state directory: what it must not forget."""
