@@ -169,7 +169,7 @@ class World:
 
 
 class Host:
-    """Runs a node in the current asyncio loop; also what the admin service asks (`hamgr.admin.service.Host`)."""
+    """Runs a node in the current asyncio loop; also what the admin service asks (`hamgr.admin.running_node`)."""
 
     def __init__(self, node: Node, events: EventLog, clock: Callable[[], float] = time.monotonic) -> None:
         self.node = node

@@ -11,14 +11,14 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from hamgr.admin.drbd import DrbdDesk
-from hamgr.admin.fences import FenceDesk
+from hamgr.admin.drbd import DrbdPeerHandler
+from hamgr.admin.fences import FenceHandler
 from hamgr.admin.history import FenceHistory
-from hamgr.admin.inquiries import InquiryDesk
-from hamgr.admin.keys import KeysDesk
-from hamgr.admin.links import LinksDesk
-from hamgr.admin.push import PushDesk
-from hamgr.admin.service import AdminServer
+from hamgr.admin.inquiries import InquiryHandler
+from hamgr.admin.keys import KeysHandler
+from hamgr.admin.links import LinksHandler
+from hamgr.admin.push import PushHandler
+from hamgr.admin.service import AdminServer, Handlers
 from hamgr.alerts.alerts import Alerts
 from hamgr.arbiter_session.renewal import Renewal
 from hamgr.arbiter_session.stream import ArbiterSession
@@ -72,9 +72,9 @@ class Parts:
         node, name = host.node, host.node.name
         self._first = first
         warn = functools.partial(host.group_told, "", Kind.WARNING)
-        self._drbd = DrbdDesk(name, host.status, links)
-        self._inquiries = InquiryDesk(name, host.status, links, host.balance)
-        self._push = PushDesk(config, name, host, links, writer, Envelope(first.codec), warn)
+        self._drbd = DrbdPeerHandler(name, host.status, links)
+        self._inquiries = InquiryHandler(name, host.status, links, host.balance)
+        self._push = PushHandler(config, name, host, links, writer, Envelope(first.codec), warn)
         self._history = FenceHistory(config, name, host, links, writer, first.store.history())
         self._history.recover(first.store.unhistoric())
         self._arbiter = _arbiter_session(config, first.codec, host, first.doubles)
@@ -82,7 +82,7 @@ class Parts:
         self._renewal = Renewal(identity, config.path) if identity is not None else None
         self._fencer = FenceRunner(config, name)
         trials = FenceTrials(config, name, self._fencer, host.status)
-        self._fences = FenceDesk(config, name, host.status, links, trials.now)
+        self._fences = FenceHandler(config, name, host.status, links, trials.now)
         self._devices = DeviceWatch(
             config.fence_devices, name, config.spec.names, config.fence_check_interval, trials.now, host.device_told
         )
@@ -103,22 +103,23 @@ class Parts:
         self._routes = KeptRoutes(
             [route for route in config.routes if route.node == name], functools.partial(host.group_told, "")
         )
-        self._links_desk = LinksDesk(host.status, links, host.lateness, first.pinger, self._checks)
-        self._keys = KeysDesk(host.status, first.codec, config.key_file, with_arbiter=identity is None)
+        self._links_handler = LinksHandler(host.status, links, host.lateness, first.pinger, self._checks)
+        self._keys = KeysHandler(host.status, first.codec, config.key_file, with_arbiter=identity is None)
         self.reload_keys = self._keys.reload
         self._alerts = Alerts(config, name, lambda: node.election.following, warn)
         host.alert_faults = self._alerts.faults
         self._readiness = Readiness(config, host, links, writer, first.codec, functools.partial(host.group_told, ""))
         host.unready = self._readiness.added
-        self._admin = AdminServer(
-            config.admin_socket, host, self._links_desk, self._keys, self._push, self._history, self._alerts,
-            self._drbd, self._fences, self._inquiries,
+        handlers = Handlers(
+            self._links_handler, self._keys, self._push, self._history, self._alerts.test, self._drbd, self._fences,
+            self._inquiries,
         )  # fmt: skip
+        self._admin = AdminServer(config.admin_socket, host, handlers)
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet for one of the desks? If so, it is dealt with."""
-        desks = (self._readiness, self._push, self._history, self._drbd, self._fences, self._inquiries)
-        return any(desk.takes(packet) for desk in desks)
+        """Is the packet for one of the handlers? If so, it is dealt with."""
+        handlers = (self._readiness, self._push, self._history, self._drbd, self._fences, self._inquiries)
+        return any(handler.takes(packet) for handler in handlers)
 
     async def start(self, complete: asyncio.Event) -> None:
         """complete: set when groups may be started. Raises AdminError."""
@@ -143,7 +144,7 @@ class Parts:
     def realtime(self) -> None:
         """Have the scheduler prefer this process, as the configuration wants it."""
         config = self._first.config
-        found = self._links_desk.realtime = enter(config.realtime_priority, lock=config.realtime)
+        found = self._links_handler.realtime = enter(config.realtime_priority, lock=config.realtime)
         asked_in_vain = config.realtime and not found.complete
         log.log(logging.WARNING if asked_in_vain else logging.INFO, "realtime: %s", found.detail)
 

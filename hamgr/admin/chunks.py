@@ -24,11 +24,11 @@ MAX_TEXT = 1 << 20
 
 
 class TooLong(Exception):
-    """A text that no parcel takes; the text says how long it may be."""
+    """A text that is too long to be sent; the text says how long it may be."""
 
 
 @dataclass(frozen=True, slots=True)
-class Parcel:
+class Chunks:
     """The parts of one text, in order, for who opens encrypted ones and for who does not; as many, and the first one is
     the same."""
 
@@ -36,7 +36,7 @@ class Parcel:
     plain: Sequence[ConfigPart]
 
 
-def pack(push: int, text: bytes, check_only: bool, close: Callable[[bytes], bytes]) -> Parcel:
+def pack(push: int, text: bytes, check_only: bool, close: Callable[[bytes], bytes]) -> Chunks:
     """close: encrypts (`hamgr.links.envelope`). Raises TooLong."""
     packed = zlib.compress(text, 9)
     if len(text) > MAX_TEXT or len(packed) > PART * MOST_PARTS:
@@ -53,12 +53,12 @@ def pack(push: int, text: bytes, check_only: bool, close: Callable[[bytes], byte
             for index, piece in enumerate(pieces)
         ]
 
-    return Parcel(parts(closed, True), parts(packed, False))
+    return Chunks(parts(closed, True), parts(packed, False))
 
 
 @dataclass(slots=True)
 class Incoming:
-    """What came so far of a parcel."""
+    """What came so far of a chunks."""
 
     push: int
     count: int

@@ -47,7 +47,7 @@ class Verdict:
     text: str
 
 
-class DrbdDesk:
+class DrbdPeerHandler:
     """One node's part: questions that begin here, and requests that come from others."""
 
     def __init__(
@@ -113,7 +113,7 @@ class DrbdDesk:
     # -- what comes from others ---------------------------------------------------------------------------------
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet this desk's? If so, it is dealt with."""
+        """Is the packet this handler's? If so, it is dealt with."""
         match packet.body:
             case DrbdOutdate() as order:
                 self._served.serve(packet.sender, packet.incarnation, order.request, lambda: self._outdate(order))

@@ -41,7 +41,7 @@ class Tried:
     problem: str = ""
 
 
-class FenceDesk:
+class FenceHandler:
     """One node's part: trials that are asked for here, and those that other nodes want of this one."""
 
     def __init__(
@@ -108,7 +108,7 @@ class FenceDesk:
     # -- what comes from others ---------------------------------------------------------------------------------
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet this desk's? If so, it is dealt with."""
+        """Is the packet this handler's? If so, it is dealt with."""
         match packet.body:
             case FenceTrialAsked() as order:
                 self._served.serve(packet.sender, packet.incarnation, order.request, lambda: self._work(order))

@@ -10,13 +10,13 @@ import asyncio
 import dataclasses
 import time
 from collections.abc import Callable, Iterable, Mapping
-from typing import Protocol
 
 from hamgr.admin.peers import Links
+from hamgr.admin.running_node import RunningNode
 from hamgr.config.model import Config
-from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, HistoryRecord, Record
+from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, HistoryRecord
 from hamgr.core.messages import FenceNews, Packet, PastFence
-from hamgr.core.status import Status
+from hamgr.state.store import Writer
 
 KEPT = 200
 """Fencings that a node keeps, of the whole cluster: the newest."""
@@ -30,14 +30,6 @@ LONGEST = 300
 HEARD = ("online", "suspect", "joining")
 
 
-class Core(Protocol):
-    def status(self) -> Status: ...
-
-
-class Disk(Protocol):
-    def write(self, record: Record, done: Callable[[str], None]) -> None: ...
-
-
 class FenceHistory:
     """One node's copy. kept: what its disk has of it. wall: the time of day, for people to read."""
 
@@ -45,9 +37,9 @@ class FenceHistory:
         self,
         config: Config,
         node: str,
-        core: Core,
+        core: RunningNode,
         links: Links,
-        disk: Disk,
+        disk: Writer,
         kept: Iterable[PastFence] = (),
         wall: Callable[[], float] = time.time,
     ) -> None:
@@ -147,7 +139,7 @@ class FenceHistory:
     # -- what nodes tell one another ----------------------------------------------------------------------------
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet this desk's? If so, it is dealt with."""
+        """Is the packet this handler's? If so, it is dealt with."""
         if self._met.get(packet.sender) != packet.incarnation:
             self._met[packet.sender] = packet.incarnation
             self._send(packet.sender, packet.incarnation)

@@ -37,7 +37,7 @@ class Unanswered(Exception):
     """The coordinator has not answered, or there is none; the text says it."""
 
 
-class InquiryDesk:
+class InquiryHandler:
     """One node's part: questions that begin here, and those that others ask this one as the coordinator."""
 
     def __init__(
@@ -115,7 +115,7 @@ class InquiryDesk:
     # -- what comes from others ---------------------------------------------------------------------------------
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet this desk's? If so, it is dealt with."""
+        """Is the packet this handler's? If so, it is dealt with."""
         match packet.body:
             case Inquiry() as order:
                 self._served.serve(packet.sender, packet.incarnation, order.request, lambda: self._serve(order))

@@ -17,7 +17,7 @@ from hamgr.v1 import admin_pb2 as pb
 log = logging.getLogger(__name__)
 
 
-class KeysDesk:
+class KeysHandler:
     """Compares what the peers said of their keys with ours. Only peers that are heard count.
 
     with_arbiter: the arbiter has these keys too; one that knows us by a certificate has not.

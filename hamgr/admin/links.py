@@ -25,7 +25,7 @@ class Scores(Protocol):
         """Of each group of targets, or check: name, whether it answers or succeeds, weight, detail."""
 
 
-class LinksDesk:
+class LinksHandler:
     """Gathers the report from the daemon's parts."""
 
     def __init__(

@@ -1,4 +1,4 @@
-"""What the desks of two nodes say to each other over the links of the cluster, where a message may be lost."""
+"""What the handlers of two nodes say to each other over the links of the cluster, where a message may be lost."""
 
 from __future__ import annotations
 

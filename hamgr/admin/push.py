@@ -1,6 +1,6 @@
 """What `hamgr config push` asks: a configuration goes to every node, each checks it, and all switch to it or none.
 
-This desk carries the text and judges it; that all switch or none is the core's part (`hamgr.core.pushing`). Who was not
+This handler carries the text and judges it; that all switch or none is the core's part (`hamgr.core.pushing`). Who was not
 there is brought the text later (`hamgr.core.catchup`), and takes it without a judgement of what changes.
 """
 
@@ -12,23 +12,24 @@ import logging
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol
 
-from hamgr.admin.chunks import MOST_PARTS, Incoming, Parcel, TooLong, pack
+from hamgr.admin.chunks import MOST_PARTS, Chunks, Incoming, TooLong, pack
 from hamgr.admin.peers import Links
+from hamgr.admin.running_node import RunningNode
 from hamgr.config.change.difference import Change, change, impossible
 from hamgr.config.change.switch_config import unwritable
 from hamgr.config.local import check_local
 from hamgr.config.model import Config
 from hamgr.config.problems import ConfigError, Problem
 from hamgr.config.toml import digest, parse
-from hamgr.core.effects import Record, StagedRecord
+from hamgr.core.effects import StagedRecord
 from hamgr.core.electorate import ARBITER
-from hamgr.core.events import ConfigStaged, Event, Verb
+from hamgr.core.events import ConfigStaged, Verb
 from hamgr.core.messages import ConfigPart, ConfigVerdict, Packet
-from hamgr.core.status import Status
+from hamgr.links.envelope import Envelope
 from hamgr.resources.first_probe import first_look, new_groups
 from hamgr.resources.kinds import RESOURCE_KINDS
+from hamgr.state.store import Writer
 
 log = logging.getLogger(__name__)
 
@@ -45,36 +46,6 @@ LONGEST_PROBLEMS = 1500
 """Characters of one node's problems that go back over a slow line."""
 
 GONE = ("left", "fenced", "acknowledged")
-
-
-class Core(Protocol):
-    """The daemon's node, as this desk needs it."""
-
-    def status(self) -> Status: ...
-
-    def post(self, event: Event) -> None: ...
-
-    def active(self, group: str) -> bool:
-        """May anything of the group be running here?"""
-        ...
-
-    def missed(self) -> str:
-        """The digest of the configuration that the cluster switched to without this node; "" for none."""
-        ...
-
-    async def ask(self, verb: Verb, node: str, group: str, operator: str, config: str = "") -> tuple[bool, str]: ...
-
-
-class Envelope(Protocol):
-    """Encrypts for those who have the cluster's keys (`hamgr.links.envelope`)."""
-
-    def close(self, text: bytes) -> bytes: ...
-
-    def open(self, closed: bytes) -> bytes: ...
-
-
-class Disk(Protocol):
-    def write(self, record: Record, done: Callable[[str], None]) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,16 +65,16 @@ class Staged:
     verdicts: tuple[Verdict, ...]
 
 
-class PushDesk:
+class PushHandler:
     """One node's part of all pushes: those that begin here, and those that come from others."""
 
     def __init__(
         self,
         config: Config,
         node: str,
-        core: Core,
+        core: RunningNode,
         links: Links,
-        disk: Disk,
+        disk: Writer,
         envelope: Envelope,
         tell: Callable[[str], None] = log.warning,
         clock: Callable[[], float] = time.monotonic,
@@ -119,9 +90,9 @@ class PushDesk:
         self._clock = clock
         self._pushes = itertools.count(1)
         self._incoming: dict[str, tuple[int, Incoming]] = {}
-        """Sender -> its life, and its newest parcel."""
+        """Sender -> its life, and its newest chunks."""
         self._judged: dict[str, ConfigVerdict] = {}
-        """Sender -> what was said of that parcel."""
+        """Sender -> what was said of that chunks."""
         self._answers: dict[tuple[str, int], asyncio.Queue[ConfigVerdict]] = {}
         self._changes: dict[str, Change] = {}
         self._refused: dict[tuple[str, int], tuple[float, tuple[str, ...]]] = {}
@@ -135,7 +106,7 @@ class PushDesk:
         """Have every node check it, and keep it (not with check_only)."""
         try:
             new = await asyncio.to_thread(parse, text, self._config.path, RESOURCE_KINDS)
-            parcel = await self._pack(text, check_only)
+            chunks = await self._pack(text, check_only)
         except ConfigError as error:
             return Staged("", (Verdict(self._node, tuple(map(str, error.problems))),))
         except TooLong as error:
@@ -146,7 +117,7 @@ class PushDesk:
         verdicts = await asyncio.gather(
             self._judge_and_keep(text, check_only),
             *(
-                self._deliver(name, node.incarnation, node.state, name in removed, parcel)
+                self._deliver(name, node.incarnation, node.state, name in removed, chunks)
                 for name, node in nodes.items()
                 if name != self._node
             ),
@@ -161,11 +132,11 @@ class PushDesk:
         node = "".join((*found.added, *found.removed)) or (ARBITER if found.without_arbiter else "")
         return await self._core.ask(Verb.PUSH, node, "", operator, digest_of_text)
 
-    async def _pack(self, text: bytes, check_only: bool) -> Parcel:
+    async def _pack(self, text: bytes, check_only: bool) -> Chunks:
         """In a thread: the first time it loads a cryptographic library, and heartbeats can't wait for that."""
         return await asyncio.to_thread(pack, next(self._pushes), text, check_only, self._envelope.close)
 
-    async def _deliver(self, name: str, life: int, state: str, removed: bool, parcel: Parcel) -> Verdict:
+    async def _deliver(self, name: str, life: int, state: str, removed: bool, chunks: Chunks) -> Verdict:
         if state in GONE and removed:
             return Verdict(name, notes=(f"it is {state}, and belongs to the cluster no more",))
         if state in GONE and not self._config.spec.two_node:
@@ -176,10 +147,10 @@ class PushDesk:
         if state in ("dead", "unseen"):
             how = f"start hamgrd there, or have it off: hamgr fence {name}, or hamgr fence ack {name}"
             return Verdict(name, (f"it is {state}, and may be running something: {how}",))
-        return await self._carry(name, life, parcel)
+        return await self._carry(name, life, chunks)
 
-    async def _carry(self, name: str, life: int, parcel: Parcel) -> Verdict:
-        parts = parcel.plain
+    async def _carry(self, name: str, life: int, chunks: Chunks) -> Verdict:
+        parts = chunks.plain
         key = (name, parts[0].push)
         answers = self._answers[key] = asyncio.Queue()
         taken, patience = 0, PATIENCE
@@ -200,7 +171,7 @@ class PushDesk:
                 if answer.judged:
                     return Verdict(name, answer.problems, answer.notes)
                 taken, patience = answer.taken, PATIENCE
-                parts = parcel.closed if answer.opens else parcel.plain
+                parts = chunks.closed if answer.opens else chunks.plain
         finally:
             del self._answers[key]
         return Verdict(name, (f"no answer for {PATIENCE:g} s",))
@@ -219,8 +190,8 @@ class PushDesk:
             text = await asyncio.to_thread(self._config.path.read_bytes)
             if digest(text) != wanted:
                 raise ValueError(f"{self._config.path} was changed by hand: push it, or put back what hamgrd runs")
-            parcel = await self._pack(text, False)
-            problems = (await self._carry(name, life, parcel)).problems
+            chunks = await self._pack(text, False)
+            problems = (await self._carry(name, life, chunks)).problems
         except (OSError, ValueError, TooLong) as error:
             problems = (str(error),)
         finally:
@@ -237,7 +208,7 @@ class PushDesk:
     # -- what comes from others ---------------------------------------------------------------------------------
 
     def takes(self, packet: Packet) -> bool:
-        """Is the packet this desk's? If so, it is dealt with."""
+        """Is the packet this handler's? If so, it is dealt with."""
         match packet.body:
             case ConfigPart() as part:
                 self._part(packet.sender, packet.incarnation, part)

@@ -4,26 +4,27 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any
 
 import grpc
 
 from hamgr.admin.convert import event_to_proto, status_to_proto
-from hamgr.admin.events import EventLog
+from hamgr.admin.drbd import DrbdPeerHandler
+from hamgr.admin.fences import FenceHandler
+from hamgr.admin.history import FenceHistory
+from hamgr.admin.inquiries import InquiryHandler
+from hamgr.admin.keys import KeysHandler
+from hamgr.admin.links import LinksHandler
+from hamgr.admin.push import PushHandler
+from hamgr.admin.running_node import RunningNode
 from hamgr.admin.socket_file import AdminError, free
 from hamgr.core.events import Verb
-from hamgr.core.messages import PastFence
-from hamgr.core.status import Status
 from hamgr.links.convert import past_fence_out
 from hamgr.v1 import admin_pb2 as pb
 from hamgr.v1 import admin_pb2_grpc
-
-if TYPE_CHECKING:
-    from hamgr.admin.drbd import Verdict
-    from hamgr.admin.fences import Tried
-    from hamgr.admin.push import Staged
 
 _PRIVATE = 0o177
 """The umask under which the socket is made: 0600 from its first moment."""
@@ -38,89 +39,27 @@ _LIMITS = (
 )
 
 
-class Host(Protocol):
-    """The daemon as the admin service sees it."""
+@dataclass(frozen=True, slots=True)
+class Handlers:
+    """They answer the calls that the node does not answer itself."""
 
-    @property
-    def events(self) -> EventLog: ...
-
-    def status(self) -> Status: ...
-
-    async def ask(
-        self,
-        verb: Verb,
-        node: str,
-        group: str,
-        operator: str,
-        config: str = "",
-        nodes: tuple[str, ...] = (),
-        groups: tuple[str, ...] = (),
-        force: bool = False,
-    ) -> tuple[bool, str]:
-        """Wait for the core's answer: done, and a sentence."""
-        ...
-
-
-class LinksDesk(Protocol):
-    def report(self) -> pb.LinksReport: ...
-
-
-class KeysDesk(Protocol):
-    def report(self) -> pb.KeysReport: ...
-
-    async def reload(self, operator: str, force: bool = False) -> tuple[bool, str]:
-        """Read the key file again: done, and a sentence."""
-        ...
-
-
-class PushDesk(Protocol):
-    async def stage(self, text: bytes, check_only: bool) -> Staged: ...
-
-    async def switch(self, digest_of_text: str, operator: str) -> tuple[bool, str]: ...
-
-
-class FenceHistory(Protocol):
-    def of(self, node: str = "") -> list[PastFence]:
-        """The fencings of one node, or all, the oldest first."""
-        ...
-
-
-class DrbdDesk(Protocol):
-    async def fence_peer(self, resource: str, host: str, patience: float) -> Verdict: ...
-
-
-class FenceDesk(Protocol):
-    def try_all(self) -> AsyncIterator[Tried]: ...
-
-
-class InquiryDesk(Protocol):
-    async def explain(self, group: str) -> pb.ExplainReply: ...
-
-    async def plan(self, groups: tuple[str, ...]) -> pb.RebalancePlan: ...
-
-
-class AlertsDesk(Protocol):
-    async def test(self, name: str, operator: str) -> pb.TestAlertsReply: ...
+    links: LinksHandler
+    keys: KeysHandler
+    push: PushHandler
+    history: FenceHistory
+    test_alerts: Callable[[str, str], Awaitable[pb.TestAlertsReply]]
+    """Takes the names of the alert and of the operator."""
+    drbd: DrbdPeerHandler
+    fences: FenceHandler
+    inquiries: InquiryHandler
 
 
 class AdminServer:
     """Opens with `start`, ends with `close`."""
 
-    def __init__(
-        self,
-        path: Path,
-        host: Host,
-        links: LinksDesk,
-        keys: KeysDesk,
-        push: PushDesk,
-        history: FenceHistory,
-        alerts: AlertsDesk,
-        drbd: DrbdDesk,
-        fences: FenceDesk,
-        inquiries: InquiryDesk,
-    ) -> None:
+    def __init__(self, path: Path, host: RunningNode, handlers: Handlers) -> None:
         self._path = path
-        self._service = Service(host, links, keys, push, history, alerts, drbd, fences, inquiries)
+        self._service = Service(host, handlers)
         self._server: grpc.aio.Server | None = None
 
     async def start(self) -> None:
@@ -148,42 +87,24 @@ class AdminServer:
 class Service(admin_pb2_grpc.AdminServicer):
     """The calls. A node that isn't named is the daemon's own."""
 
-    def __init__(
-        self,
-        host: Host,
-        links: LinksDesk,
-        keys: KeysDesk,
-        push: PushDesk,
-        history: FenceHistory,
-        alerts: AlertsDesk,
-        drbd: DrbdDesk,
-        fences: FenceDesk,
-        inquiries: InquiryDesk,
-    ) -> None:
+    def __init__(self, host: RunningNode, handlers: Handlers) -> None:
         self._host = host
-        self._links = links
-        self._keys = keys
-        self._push = push
-        self._history = history
-        self._alerts = alerts
-        self._drbd = drbd
-        self._fences = fences
-        self._inquiries = inquiries
+        self._handlers = handlers
 
     async def TestFences(self, request: pb.TestFencesRequest, context: Any) -> AsyncIterator[pb.FenceTrial]:
-        async for tried in self._fences.try_all():
+        async for tried in self._handlers.fences.try_all():
             trial = json.dumps(tried.trial.as_dict()) if tried.trial else ""
             yield pb.FenceTrial(tester=tried.tester, device=tried.device, json=trial, problem=tried.problem)
 
     async def FenceDrbdPeer(self, request: pb.FenceDrbdPeerRequest, context: Any) -> pb.FenceDrbdPeerReply:
-        verdict = await self._drbd.fence_peer(request.resource, request.peer, request.patience)
+        verdict = await self._handlers.drbd.fence_peer(request.resource, request.peer, request.patience)
         return pb.FenceDrbdPeerReply(code=verdict.answer, text=verdict.text)
 
     async def TestAlerts(self, request: pb.TestAlertsRequest, context: Any) -> pb.TestAlertsReply:
-        return await self._alerts.test(request.alert, request.operator)
+        return await self._handlers.test_alerts(request.alert, request.operator)
 
     async def StageConfig(self, request: pb.StageConfigRequest, context: Any) -> pb.StageConfigReply:
-        staged = await self._push.stage(request.text, request.check_only)
+        staged = await self._handlers.push.stage(request.text, request.check_only)
         verdicts = [
             pb.ConfigVerdictOfNode(node=verdict.node, problems=verdict.problems, notes=verdict.notes)
             for verdict in staged.verdicts
@@ -191,27 +112,27 @@ class Service(admin_pb2_grpc.AdminServicer):
         return pb.StageConfigReply(digest=staged.digest, verdicts=verdicts)
 
     async def SwitchConfig(self, request: pb.SwitchConfigRequest, context: Any) -> pb.Answer:
-        done, text = await self._push.switch(request.digest, request.operator)
+        done, text = await self._handlers.push.switch(request.digest, request.operator)
         return pb.Answer(done=done, text=text)
 
     async def GetKeys(self, request: pb.KeysRequest, context: Any) -> pb.KeysReport:
-        return self._keys.report()
+        return self._handlers.keys.report()
 
     async def ReloadKeys(self, request: pb.ReloadKeysRequest, context: Any) -> pb.Answer:
-        done, text = await self._keys.reload(request.operator, request.force)
+        done, text = await self._handlers.keys.reload(request.operator, request.force)
         return pb.Answer(done=done, text=text)
 
     async def GetLinks(self, request: pb.LinksRequest, context: Any) -> pb.LinksReport:
-        return self._links.report()
+        return self._handlers.links.report()
 
     async def GetStatus(self, request: pb.StatusRequest, context: Any) -> pb.ClusterStatus:
         return status_to_proto(self._host.status())
 
     async def Explain(self, request: pb.ExplainRequest, context: Any) -> pb.ExplainReply:
-        return await self._inquiries.explain(request.group)
+        return await self._handlers.inquiries.explain(request.group)
 
     async def PlanRebalance(self, request: pb.PlanRebalanceRequest, context: Any) -> pb.RebalancePlan:
-        return await self._inquiries.plan(tuple(request.groups))
+        return await self._handlers.inquiries.plan(tuple(request.groups))
 
     async def Rebalance(self, request: pb.RebalanceRequest, context: Any) -> pb.Answer:
         scope = tuple(request.groups)
@@ -252,7 +173,7 @@ class Service(admin_pb2_grpc.AdminServicer):
         return await self._ask(Verb.CONFIRM_FENCED, request.node, "", request.operator)
 
     async def GetFenceHistory(self, request: pb.FenceHistoryRequest, context: Any) -> pb.FenceHistory:
-        return pb.FenceHistory(fences=map(past_fence_out, self._history.of(request.node)))
+        return pb.FenceHistory(fences=map(past_fence_out, self._handlers.history.of(request.node)))
 
     async def Confirm(self, request: pb.ConfirmRequest, context: Any) -> pb.Answer:
         is_node = any(node.name == request.name for node in self._host.status().nodes)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 import pytest
 
 from hamgr.admin import inquiries
-from hamgr.admin.inquiries import InquiryDesk
+from hamgr.admin.inquiries import InquiryHandler
 from hamgr.core.balance import Move
 from hamgr.core.cluster import GroupState
 from hamgr.core.messages import Body, Inquiry, InquiryTold, Packet
@@ -21,7 +21,7 @@ LIVES = {"a": 7, "b": 8, "c": 9}
 
 
 class Side:
-    """One node and its desk; a is the coordinator, as far as everybody knows."""
+    """One node and its handler; a is the coordinator, as far as everybody knows."""
 
     def __init__(self, name: str, net: Net) -> None:
         self.name = name
@@ -29,7 +29,7 @@ class Side:
         self.role = "coordinator" if name == "a" else "follower"
         self.coordinator = "a"
         self.groups: tuple[str, ...] = ("web",)
-        self.desk = InquiryDesk(name, self.status, self, self.balance)
+        self.handler = InquiryHandler(name, self.status, self, self.balance)
 
     def status(self) -> Status:
         states = {name: self.net.states.get(name, "online") for name in NAMES} | {self.name: "self"}
@@ -57,7 +57,7 @@ class Side:
         assert to_incarnation == LIVES[to]
         self.net.sent.append(body)
         packet = Packet(self.name, LIVES[self.name], to, to_incarnation, body)
-        asyncio.get_running_loop().call_soon(self.net.sides[to].desk.takes, packet)
+        asyncio.get_running_loop().call_soon(self.net.sides[to].handler.takes, packet)
 
 
 class Net:
@@ -69,16 +69,16 @@ class Net:
 
     async def plan(self, node: str, *groups: str) -> pb.RebalancePlan:
         async with asyncio.timeout(20):
-            found = await self.sides[node].desk.plan(groups)
+            found = await self.sides[node].handler.plan(groups)
         for side in self.sides.values():
-            await side.desk.close()
+            await side.handler.close()
         return found
 
     async def explain(self, node: str = "b", group: str = "web") -> pb.ExplainReply:
         async with asyncio.timeout(20):
-            found = await self.sides[node].desk.explain(group)
+            found = await self.sides[node].handler.explain(group)
         for side in self.sides.values():
-            await side.desk.close()
+            await side.handler.close()
         return found
 
 
@@ -142,10 +142,10 @@ async def test_an_unknown_group_is_told_here_and_one_that_only_the_coordinator_d
 
 async def test_another_version_that_asks_for_something_else_is_told_so() -> None:
     net = Net()
-    assert net.sides["a"].desk.takes(Packet("b", 8, "a", 7, Inquiry(1, "weather")))
+    assert net.sides["a"].handler.takes(Packet("b", 8, "a", 7, Inquiry(1, "weather")))
     await asyncio.sleep(0.01)
     assert net.sent == [InquiryTold(1, problem="a runs another version of hamgr, and can't say that")]
-    await net.sides["a"].desk.close()
+    await net.sides["a"].handler.close()
 
 
 @pytest.mark.parametrize("node", NAMES)

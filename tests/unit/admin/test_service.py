@@ -20,7 +20,7 @@ from hamgr.admin.drbd import Verdict as DrbdVerdict
 from hamgr.admin.events import KEPT, EventLog
 from hamgr.admin.fences import Tried
 from hamgr.admin.push import Staged, Verdict
-from hamgr.admin.service import CLIENTS, AdminServer
+from hamgr.admin.service import CLIENTS, AdminServer, Handlers
 from hamgr.admin.socket_file import AdminError
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Announce, Kind
@@ -106,10 +106,13 @@ class Fences:
         return [PAST] if node in ("", PAST.node) else []
 
 
+HANDLERS = Handlers(Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries())
+
+
 @pytest.fixture
 async def served(tmp_path: Path) -> AsyncIterator[tuple[Path, Host, admin_pb2_grpc.AdminAsyncStub]]:
     host, path = Host(), tmp_path / "admin.sock"
-    server = AdminServer(path, host, Links(), Keys(), Pushes(), Fences(), AlertsOf(), Drbds(), Trials(), Inquiries())
+    server = AdminServer(path, host, HANDLERS)
     await server.start()
     async with grpc.aio.insecure_channel(f"unix:{path}") as channel:
         yield path, host, admin_pb2_grpc.AdminStub(channel)
@@ -193,7 +196,7 @@ async def test_a_dead_daemons_socket_is_replaced(tmp_path: Path) -> None:
     path = tmp_path / "admin.sock"
     with socket.socket(socket.AF_UNIX) as dead:
         dead.bind(str(path))
-    server = AdminServer(path, Host(), Links(), Keys(), Pushes(), Fences(), AlertsOf(), Drbds(), Trials(), Inquiries())
+    server = AdminServer(path, Host(), HANDLERS)
     await server.start()
     await server.close()
 
@@ -220,9 +223,7 @@ async def test_who_leaves_connections_open_takes_no_more_files_than_the_limit(se
 
 async def test_a_living_daemons_socket_is_left_alone(served) -> None:
     with pytest.raises(AdminError, match="another hamgrd answers there"):
-        await AdminServer(
-            served[0], Host(), Links(), Keys(), Pushes(), Fences(), AlertsOf(), Drbds(), Trials(), Inquiries()
-        ).start()
+        await AdminServer(served[0], Host(), HANDLERS).start()
     assert served[0].exists()
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.admin import drbd
-from hamgr.admin.drbd import Answer, DrbdDesk
+from hamgr.admin.drbd import Answer, DrbdPeerHandler
 from hamgr.core.messages import Body, Packet
 from hamgr.core.status import ArbiterStatus, NodeStatus, Status
 
@@ -21,7 +21,7 @@ ALONE = Status(
 
 
 class Pair:
-    """The desks of a and b, whose packets arrive unless they are lost; `drbdadm` on b is a script."""
+    """The handlers of a and b, whose packets arrive unless they are lost; `drbdadm` on b is a script."""
 
     def __init__(self, directory: Path) -> None:
         self._script = directory / "drbdadm"
@@ -29,7 +29,7 @@ class Pair:
         self.lost = 0
         self.status = ALONE
         command = [str(self._script)]
-        self.desks = {name: DrbdDesk(name, lambda: self.status, self._from(name), command) for name in "ab"}
+        self.handlers = {name: DrbdPeerHandler(name, lambda: self.status, self._from(name), command) for name in "ab"}
 
     def _from(self, sender: str) -> drbd.Links:
         pair = self
@@ -40,7 +40,7 @@ class Pair:
                     pair.lost -= 1
                     return
                 packet = Packet(sender, 7 if sender == "a" else 8, to, to_incarnation, body)
-                assert pair.desks[to].takes(packet)
+                assert pair.handlers[to].takes(packet)
 
         return Links()
 
@@ -57,7 +57,7 @@ class Pair:
         return self._calls.read_text().splitlines() if self._calls.exists() else []
 
     async def fence(self, patience: float = 5.0, host: str = "b", resource: str = "r0") -> drbd.Verdict:
-        return await self.desks["a"].fence_peer(resource, host, patience)
+        return await self.handlers["a"].fence_peer(resource, host, patience)
 
 
 @pytest.fixture
@@ -65,8 +65,8 @@ async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
     monkeypatch.setattr(drbd, "REPEAT", 0.1)
     found = Pair(tmp_path)
     yield found
-    for desk in found.desks.values():
-        await desk.close()
+    for handler in found.handlers.values():
+        await handler.close()
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from hamgr.admin import fences
-from hamgr.admin.fences import FenceDesk, Tried
+from hamgr.admin.fences import FenceHandler, Tried
 from hamgr.config.model import Config, FenceDeviceConfig
 from hamgr.core.messages import Body, FenceTrialTold, Packet
 from hamgr.core.status import ArbiterStatus, NodeStatus, Status
@@ -35,14 +35,14 @@ def trial(device: FenceDeviceConfig, tester: str, wrong: str = "") -> Trial:
 
 
 class Side:
-    """One node and its desk."""
+    """One node and its handler."""
 
     def __init__(self, name: str, net: Net) -> None:
         self.name = name
         self.net = net
         spec: Any = SimpleNamespace(name="t", names=NAMES)
         config = Config(Path("t.toml"), spec, Path("key"), (), DEVICES, ())
-        self.desk = FenceDesk(config, name, self.status, self, self.attempt)
+        self.handler = FenceHandler(config, name, self.status, self, self.attempt)
 
     def status(self) -> Status:
         states = {name: self.net.states.get(name, "online") for name in NAMES} | {self.name: "self"}
@@ -65,7 +65,7 @@ class Side:
             return
         assert to_incarnation == LIVES[to]
         packet = Packet(self.name, LIVES[self.name], to, to_incarnation, body)
-        asyncio.get_running_loop().call_soon(self.net.sides[to].desk.takes, packet)
+        asyncio.get_running_loop().call_soon(self.net.sides[to].handler.takes, packet)
 
 
 class Net:
@@ -80,9 +80,9 @@ class Net:
 
     async def test(self, node: str = "a") -> dict[tuple[str, str], Tried]:
         async with asyncio.timeout(20):
-            found = [tried async for tried in self.sides[node].desk.try_all()]
+            found = [tried async for tried in self.sides[node].handler.try_all()]
         for side in self.sides.values():
-            await side.desk.close()
+            await side.handler.close()
         assert len(found) == len({(one.tester, one.device) for one in found})
         return {(one.tester, one.device): one for one in found}
 
@@ -138,7 +138,7 @@ async def test_a_node_that_is_not_there_and_a_device_at_work_are_told() -> None:
 
 async def test_a_node_that_never_answers_is_given_up() -> None:
     net = Net()
-    net.sides["c"].desk.takes = lambda packet: True  # type: ignore[method-assign]
+    net.sides["c"].handler.takes = lambda packet: True  # type: ignore[method-assign]
     found = await net.test()
     assert found["c", "bmc-a"].problem == "c has not answered"
     assert found["b", "bmc-a"].trial is not None
@@ -166,4 +166,4 @@ def test_what_is_no_card_is_refused(text: str) -> None:
 
 def test_an_answer_that_nobody_waits_for_is_dropped() -> None:
     side = Net().sides["a"]
-    assert side.desk.takes(Packet("b", 8, "a", 7, FenceTrialTold(99, b"x")))
+    assert side.handler.takes(Packet("b", 8, "a", 7, FenceTrialTold(99, b"x")))

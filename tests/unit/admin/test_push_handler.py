@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.admin import push as desk_of
+from hamgr.admin import push as handler_of
 from hamgr.admin.chunks import MAX_TEXT, MOST_PARTS, PART, Incoming, TooLong, pack
-from hamgr.admin.push import PushDesk
+from hamgr.admin.push import PushHandler
 from hamgr.config.toml import parse
 from hamgr.core.effects import Record, StagedRecord
 from hamgr.core.events import ConfigStaged, Event, Verb
@@ -49,7 +49,7 @@ address = "127.0.0.9"
 
 
 class Side:
-    """One node: its desk, with a core and a disk that remember."""
+    """One node: its handler, with a core and a disk that remember."""
 
     def __init__(
         self, directory: Path, name: str, net: dict[str, Side], lost: Callable[[], bool], more: str = ""
@@ -75,7 +75,7 @@ class Side:
         file.write_text(TEXT.format(dir=directory) + more)
         config = parse(file.read_bytes(), file, RESOURCE_KINDS)
         envelope = Envelope(Codec("t", name, {1: b"k" * 32}, 1, LIVES[name]))
-        self.desk = PushDesk(config, name, self, self, self, envelope, self.said.append, lambda: self.now)
+        self.handler = PushHandler(config, name, self, self, self, envelope, self.said.append, lambda: self.now)
 
     def status(self) -> Status:
         nodes = tuple(NodeStatus(name, self.states[name], LIVES[name], False) for name in "ab")
@@ -112,7 +112,7 @@ class Side:
             body = replace(body, opens=False)
         if not self.lost():
             packet = Packet(self.name, LIVES[self.name], to, to_incarnation, body)
-            asyncio.get_running_loop().call_soon(self.net[to].desk.takes, packet)
+            asyncio.get_running_loop().call_soon(self.net[to].handler.takes, packet)
 
 
 def executable(script: Path) -> None:
@@ -123,7 +123,7 @@ def executable(script: Path) -> None:
 @pytest.fixture
 def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
     """Two nodes between which a third of all packets is lost."""
-    monkeypatch.setattr(desk_of, "REPEAT", 0.02)
+    monkeypatch.setattr(handler_of, "REPEAT", 0.02)
     (tmp_path / "key").touch(0o600)
     executable(tmp_path / "web")
     chance = random.Random(4)
@@ -136,7 +136,7 @@ def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
 @pytest.fixture
 def with_arbiter(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
     """Two nodes with an arbiter; the second has an older file."""
-    monkeypatch.setattr(desk_of, "REPEAT", 0.02)
+    monkeypatch.setattr(handler_of, "REPEAT", 0.02)
     (tmp_path / "key").touch(0o600)
     executable(tmp_path / "web")
     net: dict[str, Side] = {}
@@ -157,19 +157,19 @@ def noise(size: int) -> str:
 async def test_every_part_arrives_and_both_nodes_keep_the_same_text(two: tuple[Side, Side], tmp_path: Path) -> None:
     a, b = two
     text = text_of(tmp_path, noise(5000))
-    staged = await a.desk.stage(text, check_only=False)
+    staged = await a.handler.stage(text, check_only=False)
     assert [(verdict.node, verdict.problems) for verdict in staged.verdicts] == [("a", ()), ("b", ())]
     for side in two:
         assert side.written == [StagedRecord(staged.digest, (), text)]
         assert side.told == [ConfigStaged(staged.digest, ())]
     assert a.parts > 20
-    await a.desk.switch(staged.digest, "eve")
+    await a.handler.switch(staged.digest, "eve")
     assert a.asked == [(Verb.PUSH, "", staged.digest)]
-    assert (await b.desk.switch(staged.digest, "eve"))[0] is False, "only where it was staged"
+    assert (await b.handler.switch(staged.digest, "eve"))[0] is False, "only where it was staged"
 
 
 async def test_with_check_only_nobody_keeps_anything(two: tuple[Side, Side], tmp_path: Path) -> None:
-    staged = await two[0].desk.stage(text_of(tmp_path, "# new\n"), check_only=True)
+    staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=True)
     assert not any(verdict.problems for verdict in staged.verdicts)
     assert [side.written for side in two] == [[], []]
 
@@ -177,7 +177,7 @@ async def test_with_check_only_nobody_keeps_anything(two: tuple[Side, Side], tmp
 async def test_a_node_where_a_changed_group_runs_says_so(two: tuple[Side, Side], tmp_path: Path) -> None:
     two[1].runs.add("web")
     executable(tmp_path / "other")
-    staged = await two[0].desk.stage(text_of(tmp_path).replace(b"/web", b"/other"), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path).replace(b"/web", b"/other"), check_only=False)
     problems = {verdict.node: verdict.problems for verdict in staged.verdicts}
     assert problems["a"] == ()
     assert "while it runs on b, allowed it stopped everywhere: push it with enabled = false first" in problems["b"][0]
@@ -185,7 +185,7 @@ async def test_a_node_where_a_changed_group_runs_says_so(two: tuple[Side, Side],
 
 
 async def test_what_is_no_configuration_goes_nowhere(two: tuple[Side, Side]) -> None:
-    staged = await two[0].desk.stage(b"nonsense", check_only=False)
+    staged = await two[0].handler.stage(b"nonsense", check_only=False)
     assert staged.digest == ""
     assert [verdict.node for verdict in staged.verdicts] == ["a"]
     assert two[0].parts == 0
@@ -195,7 +195,7 @@ async def test_a_node_that_may_be_running_something_is_named_and_nothing_is_sent
     two: tuple[Side, Side], tmp_path: Path
 ) -> None:
     two[0].states["b"] = "dead"
-    staged = await two[0].desk.stage(text_of(tmp_path, "# new\n"), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=False)
     assert "it is dead, and may be running something: start hamgrd there" in staged.verdicts[1].problems[0]
     assert "hamgr fence ack b" in staged.verdicts[1].problems[0]
     assert two[0].parts == 0
@@ -207,7 +207,7 @@ async def test_a_node_that_is_surely_off_gets_it_later_unless_it_is_a_quorum_alo
 ) -> None:
     a, _ = with_arbiter
     a.states["b"] = state
-    staged = await a.desk.stage(text_of(tmp_path, ARBITER + "# new\n"), check_only=False)
+    staged = await a.handler.stage(text_of(tmp_path, ARBITER + "# new\n"), check_only=False)
     assert (staged.verdicts[1].problems, staged.verdicts[1].notes) == (
         (),
         (f"it is {state}: it is brought there when it is back",),
@@ -216,13 +216,13 @@ async def test_a_node_that_is_surely_off_gets_it_later_unless_it_is_a_quorum_alo
 
 async def test_of_two_nodes_alone_both_must_be_there(two: tuple[Side, Side], tmp_path: Path) -> None:
     two[0].states["b"] = "fenced"
-    staged = await two[0].desk.stage(text_of(tmp_path, "# new\n"), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=False)
     assert "each is a quorum by its own file" in staged.verdicts[1].problems[0]
 
 
 async def until(condition: Callable[[], bool]) -> None:
     async with asyncio.timeout(10):
-        while not condition():  # noqa: ASYNC110  # what both desks do is in tasks of their own
+        while not condition():  # noqa: ASYNC110  # what both handlers do is in tasks of their own
             await asyncio.sleep(0.01)
 
 
@@ -233,8 +233,8 @@ async def test_what_a_node_missed_is_brought_and_kept_whatever_it_changes(
     text = text_of(tmp_path, ARBITER + "# newer\n")
     digest = parse(text, tmp_path / "x", RESOURCE_KINDS).digest
     b.missed_one = digest
-    a.desk.bring("b", LIVES["b"], digest)
-    a.desk.bring("b", LIVES["b"], digest)
+    a.handler.bring("b", LIVES["b"], digest)
+    a.handler.bring("b", LIVES["b"], digest)
     await until(lambda: b.told == [ConfigStaged(digest, ())])
     assert b.written == [StagedRecord(digest, (), text)]
     assert (a.said, a.written, a.told) == ([], [], [])
@@ -247,17 +247,17 @@ async def test_a_node_that_can_not_take_what_it_missed_is_told_of_once(
     digest = parse(text_of(tmp_path, ARBITER + "# newer\n"), tmp_path / "x", RESOURCE_KINDS).digest
     b.missed_one = digest
     (tmp_path / "web").unlink()
-    a.desk.bring("b", LIVES["b"], digest)
+    a.handler.bring("b", LIVES["b"], digest)
     await until(lambda: a.said != [])
     assert a.said[0].startswith(f"b missed configuration {digest}, and does not take it: ")
     assert "group.web.resource" in a.said[0]
     sent = a.parts
-    a.desk.bring("b", LIVES["b"], digest)
+    a.handler.bring("b", LIVES["b"], digest)
     await asyncio.sleep(0.05)
     assert a.parts == sent, "not again at once"
-    a.now += desk_of.AGAIN
+    a.now += handler_of.AGAIN
     executable(tmp_path / "web")
-    a.desk.bring("b", LIVES["b"], digest)
+    a.handler.bring("b", LIVES["b"], digest)
     await until(lambda: b.told == [ConfigStaged(digest, ())])
     assert len(a.said) == 1
 
@@ -266,14 +266,14 @@ async def test_a_file_that_was_changed_by_hand_is_brought_nowhere(
     with_arbiter: tuple[Side, Side], tmp_path: Path
 ) -> None:
     a, b = with_arbiter
-    a.desk.bring("b", LIVES["b"], "00" * 8)
+    a.handler.bring("b", LIVES["b"], "00" * 8)
     await until(lambda: a.said != [])
     assert "was changed by hand: push it, or put back what hamgrd runs" in a.said[0]
     assert (a.parts, b.written) == (0, [])
 
 
 async def test_a_missing_script_is_that_nodes_problem(two: tuple[Side, Side], tmp_path: Path) -> None:
-    staged = await two[0].desk.stage(text_of(tmp_path).replace(b"/web", b"/none"), check_only=True)
+    staged = await two[0].handler.stage(text_of(tmp_path).replace(b"/web", b"/none"), check_only=True)
     assert all("script" in verdict.problems[0] for verdict in staged.verdicts)
 
 
@@ -283,21 +283,21 @@ async def test_a_new_group_whose_script_can_not_tell_is_refused_unless_it_is_dis
     executable(tmp_path / "worker")
     (tmp_path / "worker").write_text("#!/bin/sh\necho which worker?; exit 4\n")
     more = '[group.worker]\n[[group.worker.resource]]\nkind = "lsb"\nscript = "{dir}/worker"\n'
-    staged = await two[0].desk.stage(text_of(tmp_path, more.format(dir=tmp_path)), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path, more.format(dir=tmp_path)), check_only=False)
     for verdict in staged.verdicts:
         found = f"on {verdict.node}: {tmp_path}/worker status ended with 4 (unknown): which worker?"
         assert found in verdict.problems[0]
         assert "enabled = false" in verdict.problems[0]
     assert [side.written for side in two] == [[], []]
     disabled = more.replace("worker]\n[[", "worker]\nenabled = false\n[[", 1).format(dir=tmp_path)
-    staged = await two[0].desk.stage(text_of(tmp_path, disabled), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path, disabled), check_only=False)
     assert not any(verdict.problems for verdict in staged.verdicts)
 
 
 async def test_what_runs_already_is_not_asked_again(two: tuple[Side, Side], tmp_path: Path) -> None:
     """A script that breaks later must not keep anybody from mending another group."""
     (tmp_path / "web").write_text("#!/bin/sh\nexit 4\n")
-    staged = await two[0].desk.stage(text_of(tmp_path, "# new\n"), check_only=False)
+    staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=False)
     assert not any(verdict.problems for verdict in staged.verdicts)
 
 
@@ -330,7 +330,7 @@ async def test_only_a_released_node_is_sent_a_text_that_can_be_read_on_the_way(
     a, b = with_arbiter
     b.released = released
     text = text_of(tmp_path, ARBITER + "# the password is hunter2\n")
-    staged = await a.desk.stage(text, check_only=False)
+    staged = await a.handler.stage(text, check_only=False)
     assert [verdict.problems for verdict in staged.verdicts] == [(), ()]
     assert b.written == [StagedRecord(staged.digest, (), text)]
     assert (b"hunter2" in readable(a.heard)) is released
@@ -340,8 +340,8 @@ def test_the_longest_text_that_a_released_node_takes_still_goes() -> None:
     text = os.urandom(PART * MOST_PARTS - 64)
     packed = zlib.compress(text, 9)
     assert PART * (MOST_PARTS - 1) < len(packed) <= PART * MOST_PARTS
-    parcel = pack(1, text, False, lambda data: data + bytes(OVERHEAD))
-    for parts in (parcel.plain, parcel.closed):
+    chunks = pack(1, text, False, lambda data: data + bytes(OVERHEAD))
+    for parts in (chunks.plain, chunks.closed):
         incoming = Incoming(1, len(parts), False)
         assert [incoming.take(part) for part in parts] == [False] * (len(parts) - 1) + [True]
         assert len(parts) <= MOST_PARTS

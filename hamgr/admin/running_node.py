@@ -1,0 +1,40 @@
+"""What the handlers ask of the node. `hamgr.host.Host` answers; it stands above them, so they can't import it."""
+
+from __future__ import annotations
+
+from typing import Protocol
+
+from hamgr.admin.events import EventLog
+from hamgr.core.events import Event, Verb
+from hamgr.core.status import Status
+
+
+class RunningNode(Protocol):
+    @property
+    def events(self) -> EventLog: ...
+
+    def status(self) -> Status: ...
+
+    def post(self, event: Event) -> None: ...
+
+    def active(self, group: str) -> bool:
+        """May anything of the group be running here?"""
+        ...
+
+    def missed(self) -> str:
+        """The digest of the configuration that the cluster switched to without this node; "" for none."""
+        ...
+
+    async def ask(
+        self,
+        verb: Verb,
+        node: str,
+        group: str,
+        operator: str,
+        config: str = "",
+        nodes: tuple[str, ...] = (),
+        groups: tuple[str, ...] = (),
+        force: bool = False,
+    ) -> tuple[bool, str]:
+        """Wait for the core's answer: done, and a sentence."""
+        ...
