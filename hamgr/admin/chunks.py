@@ -58,7 +58,7 @@ def pack(push: int, text: bytes, check_only: bool, close: Callable[[bytes], byte
 
 @dataclass(slots=True)
 class Incoming:
-    """What came so far of a chunks."""
+    """What came so far of a text."""
 
     push: int
     count: int

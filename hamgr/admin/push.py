@@ -1,7 +1,7 @@
 """What `hamgr config push` asks: a configuration goes to every node, each checks it, and all switch to it or none.
 
-This handler carries the text and judges it; that all switch or none is the core's part (`hamgr.core.pushing`). Who was not
-there is brought the text later (`hamgr.core.catchup`), and takes it without a judgement of what changes.
+This handler carries the text and judges it; that all switch or none is the core's part (`hamgr.core.pushing`). Who was
+not there is brought the text later (`hamgr.core.catchup`), and takes it without a judgement of what changes.
 """
 
 from __future__ import annotations
@@ -90,9 +90,9 @@ class PushHandler:
         self._clock = clock
         self._pushes = itertools.count(1)
         self._incoming: dict[str, tuple[int, Incoming]] = {}
-        """Sender -> its life, and its newest chunks."""
+        """Sender -> its life, and its newest text."""
         self._judged: dict[str, ConfigVerdict] = {}
-        """Sender -> what was said of that chunks."""
+        """Sender -> what was said of that text."""
         self._answers: dict[tuple[str, int], asyncio.Queue[ConfigVerdict]] = {}
         self._changes: dict[str, Change] = {}
         self._refused: dict[tuple[str, int], tuple[float, tuple[str, ...]]] = {}

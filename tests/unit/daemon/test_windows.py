@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from hamgr.windows import FailbackWindows, closed, is_open
+from hamgr.daemon.failback_windows import FailbackWindows, closed, is_open
 
 NIGHT, NOON = (22 * 60, 5 * 60 + 30), (12 * 60, 13 * 60)
 

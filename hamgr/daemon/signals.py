@@ -1,0 +1,44 @@
+"""What the signals mean to hamgrd."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from hamgr.core.events import Verb
+from hamgr.host import Host
+
+log = logging.getLogger("hamgr")
+
+
+def end_on_signals(host: Host) -> None:
+    """The first SIGTERM or SIGINT leaves the cluster cleanly; the second ends at once, and others will fence us."""
+    loop = asyncio.get_running_loop()
+    tasks: set[asyncio.Task[tuple[bool, str]]] = set()
+
+    def asked(number: int) -> None:
+        if tasks:
+            log.warning("second signal %d: ending without leaving the cluster", number)
+            host.ended.set()
+            return
+        log.info("signal %d: leaving the cluster", number)
+        tasks.add(loop.create_task(host.ask(Verb.LEAVE, "", "", f"signal {number}")))
+
+    for number in (signal.SIGTERM, signal.SIGINT):
+        loop.add_signal_handler(number, asked, number)
+
+
+def reload_on_hangup(reload_keys: Callable[[str], Coroutine[Any, Any, tuple[bool, str]]]) -> None:
+    """SIGHUP reads the key file again, as `hamgr key reload` does."""
+    loop = asyncio.get_running_loop()
+    tasks: set[asyncio.Task[tuple[bool, str]]] = set()
+
+    def asked() -> None:
+        task = loop.create_task(reload_keys("SIGHUP"))
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+
+    loop.add_signal_handler(signal.SIGHUP, asked)
