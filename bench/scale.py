@@ -113,7 +113,7 @@ def simulate(nodes: int) -> tuple[float, float]:
     groups = tuple(GroupSpec(f"g{number}") for number in range(3))
     spec = ClusterSpec("scale", tuple(NodeSpec(name) for name in names), groups, timing, LINKS, two_node=nodes == 2)
     world = World(spec, CALM, 1)
-    world.begin((), names)
+    world.start(names)
     began = time.process_time()
     world.engine.run_until(SIMULATED / 2)
     world.machines[names[0]].power_off("bench")

@@ -10,13 +10,13 @@ import multiprocessing
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from hamgr.core.cluster import MAX_NODES, ClusterSpec, GroupSpec, NodeSpec, Timing
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import TimelineError
+from hamgr.sim.faults import Fault, TimelineError
 from hamgr.sim.partitions import FEWEST, Case, all_cases, judge, some_directed
 from hamgr.sim.run import Outcome, Plan, plan, run
 from hamgr.sim.scenario import CLUSTER, TIMELINE, Scenario, accept, cluster_tables, expected, play, read, timeline
@@ -94,15 +94,16 @@ def _outcomes(job: _Job, seeds: Iterable[int], jobs: int) -> Iterator[Outcome]:
         yield from pool.imap(job, seeds, chunksize=4)
 
 
-def main(argv: list[str] | None = None) -> int:
-    parser = _parser()
-    options = parser.parse_args(argv)
+def _check_cluster(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
     if options.nodes is not None and not 2 <= options.nodes <= MAX_NODES:
         parser.error(f"--nodes {options.nodes}: allowed are 2 to {MAX_NODES}")
     if options.two_node and options.nodes not in (None, 2):
         parser.error(f"--two-node with --nodes {options.nodes}: it means exactly 2")
     if options.arbiter and (options.no_arbiter or options.two_node):
         parser.error(f"--arbiter {options.arbiter}: not with --no-arbiter or --two-node")
+
+
+def _check_run(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
     for name in ("seeds", "jobs"):
         if getattr(options, name) < 1:
             parser.error(f"--{name} {getattr(options, name)}: at least 1")
@@ -114,6 +115,13 @@ def main(argv: list[str] | None = None) -> int:
         parser.error("--lms: only with --partitions, and not with --no-arbiter")
     if options.accept and not options.scenario:
         parser.error("--accept: only with --scenario")
+
+
+def main(argv: list[str] | None = None) -> int:
+    parser = _parser()
+    options = parser.parse_args(argv)
+    _check_cluster(parser, options)
+    _check_run(parser, options)
     if options.scenario:
         try:
             scenarios = [read(folder) for folder in options.scenario]
@@ -249,8 +257,8 @@ def _tell(what: Plan, outcome: Outcome, shrinks: bool) -> None:
         return
     print("\nshrinking ...", flush=True)
 
-    def fails(faults: object) -> bool:
-        again = run(what, faults).failure  # type: ignore[arg-type]
+    def fails(faults: Sequence[Fault]) -> bool:
+        again = run(what, faults).failure
         return again is not None and again.name == failure.name
 
     faults = shrink(what.faults, fails)
@@ -263,7 +271,7 @@ def _bench() -> int:
     nodes = tuple(NodeSpec(name) for name in "abc")
     spec = ClusterSpec("bench", nodes, (GroupSpec("web"),), timing, LINKS)
     world = World(spec, CALM, 1)
-    world.begin((), spec.names)
+    world.start(spec.names)
     began = time.perf_counter()
     world.engine.run_until(BENCH_SECONDS)
     took = time.perf_counter() - began

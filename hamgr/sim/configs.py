@@ -6,19 +6,17 @@ with other votes. Who is not there misses it, and comes back with what it has.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.electorate import ARBITER
 from hamgr.core.events import Verb
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Process
-    from hamgr.sim.world import World
-
-FIRST = f"{0:016x}"
-"""The digest of the file that every machine begins with."""
+from hamgr.sim.machines.machine import FIRST, Machine
+from hamgr.sim.machines.process import Process
+from hamgr.sim.network import Network
+from hamgr.sim.operators import Operators
+from hamgr.sim.universe import Universe
 
 FEWEST = 2
 """Nodes of a cluster."""
@@ -28,12 +26,25 @@ STAGING = (0.05, 1.5)
 
 
 class Configs:
-    """The configurations of one world."""
+    """wipe: empties the disk of a machine, if the cluster can bear that. specs: by digest; each push adds one."""
 
-    def __init__(self, world: World) -> None:
-        self._world = world
+    def __init__(
+        self,
+        universe: Universe,
+        machines: Mapping[str, Machine],
+        network: Network,
+        operators: Operators,
+        wipe: Callable[[Machine], bool],
+        specs: dict[str, ClusterSpec],
+    ) -> None:
+        self._universe = universe
+        self._machines = machines
+        self._network = network
+        self._operators = operators
+        self._wipe = wipe
+        self._rng = universe.rng("operator")
         self._pushed = 0
-        self.specs = {FIRST: world.spec}
+        self.specs = specs
 
     def push(self, *idle: str) -> None:
         """Push one with the same nodes. idle: the groups that it changes."""
@@ -59,7 +70,7 @@ class Configs:
         spec = self._present()
         if spec is None or node in spec.names:
             return
-        nodes = (*spec.nodes, self._world.spec.node(node))
+        nodes = (*spec.nodes, self.specs[FIRST].node(node))
         self._stage(replace(spec, nodes=nodes, two_node=False), node, ())
 
     def give_votes(self, node: str, votes: int) -> None:
@@ -73,64 +84,59 @@ class Configs:
     def with_arbiter(self, there: bool) -> None:
         """The arbiter goes, or is there again (it never forgets)."""
         spec = self._present()
-        if spec is None or spec.arbiter is there or self._world.arbitration is None:
+        if spec is None or spec.arbiter is there or not self.specs[FIRST].arbiter:
             return
         two_node = not there and len(spec.names) == FEWEST and not spec.auto_tie_breaker
         self._stage(replace(spec, arbiter=there, two_node=two_node), "" if there else ARBITER, ())
 
     def withdraw(self) -> None:
-        self._world.operators.ask(Verb.WITHDRAW)
+        self._operators.ask(Verb.WITHDRAW)
 
     def bring(self, bringer: Process, to: str, life: int, digest: str) -> None:
         """A daemon has the text of its file brought to another one, over the links: what is cut off gets nothing."""
-        world = self._world
         if bringer.node.config != digest:
             return
 
         def arrive() -> None:
-            process = world.machines[to].process
+            process = self._machines[to].process
             if process is None or process.incarnation != life or not bringer.alive:
                 return
             known = process.node.stored.config
             wanted = process.node.catchup.outdated(known) and known.digest == digest
-            if wanted and world.network.joins(bringer.machine.name, to):
+            if wanted and self._network.joins(bringer.name, to):
                 process.stage(digest, ())
 
-        world.engine.after(world.operator_rng.uniform(*STAGING), arrive)
+        self._universe.engine.after(self._rng.uniform(*STAGING), arrive)
 
     def _present(self) -> ClusterSpec | None:
         """The cluster as some daemon that runs knows it: what an operator there would build upon."""
-        running = [machine.process for machine in self._world.machines.values() if machine.process is not None]
-        return self._world.operator_rng.choice(running).node.spec if running else None
+        running = [machine.process for machine in self._machines.values() if machine.process is not None]
+        return self._rng.choice(running).node.spec if running else None
 
     def _stage(self, spec: ClusterSpec, changed: str, idle: tuple[str, ...]) -> None:
-        world = self._world
         self._pushed += 1
         digest = f"{self._pushed:016x}"
         self.specs[digest] = spec
         every = tuple(group.name for group in spec.groups)
-        for machine in world.machines.values():
+        for machine in self._machines.values():
             # Each daemon checks what it is given: one node comes or goes at a time.
             if machine.process is not None and _may_follow(machine.process.node.spec, spec):
                 machine.process.stage(digest, idle if machine.name in spec.names else every)
-        world.engine.after(world.operator_rng.uniform(*STAGING), self._ask, digest, changed)
+        self._universe.engine.after(self._rng.uniform(*STAGING), self._ask, digest, changed)
 
     def _ask(self, digest: str, changed: str) -> None:
         def answered(done: bool, text: str) -> None:
             if done and changed in self.specs[digest].names:
-                world.engine.after(world.operator_rng.uniform(*STAGING), self._bring_up, digest, changed)
+                self._universe.engine.after(self._rng.uniform(*STAGING), self._bring_up, digest, changed)
 
-        world = self._world
-        world.operators.ask(Verb.PUSH, changed, then=answered, config=digest)
+        self._operators.ask(Verb.PUSH, changed, then=answered, config=digest)
 
     def _bring_up(self, digest: str, node: str) -> None:
         """The new node gets the file, and its daemon is started; it knows nothing of an earlier life in the cluster."""
-        world, machine = self._world, self._world.machines[node]
+        machine = self._machines[node]
         machine.kill()
         machine.file = digest
-        if world.may_wipe(node):
-            machine.disk.wipe()
-            world.checker.wiped(machine)
+        self._wipe(machine)
         machine.power_on()
         machine.start_daemon()
 

@@ -1,17 +1,17 @@
-"""The faults and wishes of a timeline: one line each, the same in scenarios, schedules and failure reports."""
+"""The faults and wishes of a timeline: one line each, the same in scenarios, schedules and failure reports.
+
+The file is long because it is one table, `_ACTIONS`, with a few lines for each verb.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from hamgr.core.events import GroupUnready, Verb
+from hamgr.sim.machines.services import Trouble
 from hamgr.sim.power import FenceMode
-from hamgr.sim.services import Trouble
-
-if TYPE_CHECKING:
-    from hamgr.sim.world import World
+from hamgr.sim.world import World
 
 ARBITER = "arbiter"
 
@@ -31,7 +31,7 @@ class Fault:
         return f"{self.at:.3f}s {' '.join(self.words)}"
 
 
-Action = Callable[["World", tuple[str, ...]], None]
+Action = Callable[[World, tuple[str, ...]], None]
 
 
 def _seconds(word: str) -> float:
@@ -132,29 +132,26 @@ def _wipe(world: World, args: tuple[str, ...]) -> None:
         if world.arbitration is not None and world.may_wipe(ARBITER) and not world.arbitration.up:
             _end_second(world)
             world.arbitration.wipe()
-            world.checker.arbiter_wiped()
+            world.checker.votes.arbiter_wiped()
         return
     machine = world.machines[args[0]]
-    if machine.process is None and world.may_wipe(machine.name):
-        machine.disk.wipe()
-        world.checker.wiped(machine)
+    if machine.process is None:
+        world.wipe(machine)
 
 
 def _replaced(world: World, args: tuple[str, ...]) -> None:
     """New hardware with an empty disk takes the place of a machine without power."""
     machine = world.machines[args[0]]
-    if not machine.powered and world.may_wipe(machine.name):
-        machine.disk.wipe()
+    if not machine.powered and world.wipe(machine):
         machine.number = world.new_number()
-        world.ambiguous.add(machine.name)
-        world.checker.wiped(machine)
+        world.checker.ambiguous.add(machine.name)
 
 
 def _arbiter_restored(world: World, args: tuple[str, ...]) -> None:
     if world.arbitration is not None and world.may_wipe(ARBITER) and not world.arbitration.up:
         _end_second(world)
         world.arbitration.restore()
-        world.checker.arbiter_wiped()
+        world.checker.votes.arbiter_wiped()
 
 
 def _arbiter(up: bool) -> Action:
@@ -173,25 +170,25 @@ def _arbiter_replaced(world: World, args: tuple[str, ...]) -> None:
     if world.arbitration is not None and lost and world.goes_on_without_arbiter() and world.may_wipe(ARBITER):
         _end_second(world)
         world.arbitration.replace()
-        world.checker.arbiter_has_stored_only_this()
+        world.checker.votes.arbiter_has_stored_only_this()
 
 
 def _end_second(world: World) -> None:
     """The store is lost, for all its processes."""
-    if world.second is not None:
-        world.second.crash()
+    if world.arbiters.second is not None:
+        world.arbiters.second.crash()
 
 
 def _second(world: World, args: tuple[str, ...]) -> None:
-    world.lead(args[0], world.second)
+    world.arbiters.lead(args[0], world.arbiters.second)
 
 
 def _astray(world: World, args: tuple[str, ...]) -> None:
-    world.lead(args[0], world.stranger)
+    world.arbiters.lead(args[0], world.arbiters.stranger)
 
 
 def _home(world: World, args: tuple[str, ...]) -> None:
-    world.lead(args[0], world.arbitration)
+    world.arbiters.lead(args[0], world.arbitration)
 
 
 def _arbiter_accept(world: World, args: tuple[str, ...]) -> None:
@@ -396,3 +393,10 @@ def apply(world: World, fault: Fault) -> None:
     world.trace.counts[f"fault {verb}"] += 1
     world.trace.tell(world.engine.now, "---", " ".join(fault.words))
     _ACTIONS[verb][1](world, tuple(args))
+
+
+def begin(world: World, faults: Iterable[Fault], started: Iterable[str]) -> None:
+    """Start the arbiter and these nodes, and make the faults due."""
+    world.start(started)
+    for fault in faults:
+        world.engine.at(fault.at, apply, world, fault)

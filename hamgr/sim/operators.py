@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping
 
 from hamgr.core.effects import Reply
 from hamgr.core.events import OperatorAsked, Verb
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Machine, Process
-    from hamgr.sim.world import World
+from hamgr.sim.checks.consent import OPERATOR
+from hamgr.sim.checks.invariants import Checker
+from hamgr.sim.machines.machine import Machine
+from hamgr.sim.machines.process import Process
+from hamgr.sim.universe import Universe
 
 Answered = Callable[[bool, str], None]
 
@@ -21,12 +21,13 @@ MOST_MOVES = 6
 REST = 2.0
 """Seconds after which an operator looks whether there is more to rebalance."""
 
-OPERATOR = "olivia"
-
 
 class Operators:
-    def __init__(self, world: World) -> None:
-        self._world = world
+    def __init__(self, universe: Universe, machines: Mapping[str, Machine], checker: Checker) -> None:
+        self._universe = universe
+        self._machines = machines
+        self._checker = checker
+        self._rng = universe.rng("operator")
         self._open: dict[tuple[Process, int], Answered] = {}
 
     def ask(
@@ -42,11 +43,11 @@ class Operators:
         force: bool = False,
     ) -> bool:
         """Ask at this node, else at any that runs; False if there is none. `then` hears the answer, if one comes."""
-        machine = self._world.machines[at] if at else self._someone(node)
+        machine = self._machines[at] if at else self._someone(node)
         if machine is None or machine.process is None:
             return False
         process = machine.process
-        self._world.checker.words.said(verb, node, group)
+        self._checker.consent.said(verb, node, group)
         request = next(process.requests)
         process.note(f"an operator asks: {' '.join(word for word in (verb.value, group, node, config) if word)}")
         if then is not None:
@@ -59,9 +60,9 @@ class Operators:
         self._open[process, request] = then
 
     def _someone(self, besides: str) -> Machine | None:
-        running = [machine for machine in self._world.machines.values() if machine.running]
+        running = [machine for machine in self._machines.values() if machine.running]
         others = [machine for machine in running if machine.name != besides] or running
-        return self._world.operator_rng.choice(others) if others else None
+        return self._rng.choice(others) if others else None
 
     def replied(self, process: Process, reply: Reply) -> None:
         process.note(f"answers: {reply.text}")
@@ -81,21 +82,21 @@ class Operators:
         if process is None or process.paused or process.muted:
             return
         heard = process.node.membership.alive()
-        lost = [self._world.machines[name] for name in process.node.spec.names if name not in (*heard, machine.name)]
+        lost = [self._machines[name] for name in process.node.spec.names if name not in (*heard, machine.name)]
         if looks and any(one.powered or one.held_off for one in lost):
             return
 
         def answered(done: bool, text: str) -> None:
             for one in lost:
                 one.held_off = False
-                self._world.repower(one)
+                one.repower()
 
         for one in lost:
             if looks:
                 one.held_off = True
-                self._world.checker.acknowledged(one.name)
+                self._checker.acknowledged(one.name)
             else:
-                self._world.checker.said_blindly(one.name)
+                self._checker.said_blindly(one.name)
         self.ask(
             Verb.OVERRIDE,
             at=machine.name,
@@ -108,9 +109,9 @@ class Operators:
 
         def again(done: bool, text: str) -> None:
             if done and moves > 1:
-                self._world.engine.after(REST, self.rebalance, groups, moves - 1)
+                self._universe.engine.after(REST, self.rebalance, groups, moves - 1)
 
-        for machine in self._world.machines.values():
+        for machine in self._machines.values():
             process = machine.process
             if process is None or process.paused or process.muted:
                 continue
@@ -123,17 +124,16 @@ class Operators:
         """Say that the victim is off, if it is; it stays off until the answer came and could have been heard."""
         if victim.powered or victim.held_off:
             return
-        world = self._world
 
         def answered(done: bool, text: str) -> None:
             # Without an answer the word may still be on its way.
-            world.engine.after(0.0 if done else LATE_ENOUGH, release)
+            self._universe.engine.after(0.0 if done else LATE_ENOUGH, release)
 
         def release() -> None:
             victim.held_off = False
-            world.repower(victim)
+            victim.repower()
 
         victim.held_off = True
-        world.checker.acknowledged(victim.name)
+        self._checker.acknowledged(victim.name)
         if not self.ask(Verb.CONFIRM_FENCED, victim.name, then=answered):
             victim.held_off = False

@@ -19,9 +19,9 @@ from dataclasses import dataclass
 
 from hamgr.core.cluster import Algorithm, ClusterSpec, GroupSpec, LinkSpec, NodeSpec, Timing
 from hamgr.core.effects import Kind
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import Conditions
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.shape import NAMES
 from hamgr.sim.trace import Trace
 from hamgr.sim.world import World
@@ -181,7 +181,7 @@ def judge(case: Case, show: bool = False) -> Verdict:
     world = World(spec, WEATHER, 1, Trace(print if show else None))
     second = last = 0
     try:
-        world.begin([Fault(CUT_AT, ("cut", f"{sender}->{to}")) for sender, to in case.cuts], spec.names)
+        begin(world, [Fault(CUT_AT, ("cut", f"{sender}->{to}")) for sender, to in case.cuts], spec.names)
         world.engine.run_until(CUT_AT)
         news = _news(world)
         while second < last + LASTS and last <= SETTLED_AFTER:

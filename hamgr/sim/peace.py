@@ -7,8 +7,8 @@ from hamgr.core.coordinator import Coordinator
 from hamgr.core.events import Verb
 from hamgr.core.fencing import PlanState
 from hamgr.core.placement import candidates_of
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
-from hamgr.sim.invariants import Violation
 from hamgr.sim.world import World
 
 STEADY = 3.0
@@ -151,22 +151,26 @@ def _not_running(world: World) -> list[str]:
         elif {machine.file, machine.process.node.config} != {world.checker.config}:
             found.append(f"{name} does not run the configuration that was committed")
     for group in spec.groups:
-        owners = world.checker.owners(group.name)
-        if not _wanted(spec, group):
-            found += [f"{group.name} is active on {' and '.join(owners)}, and shall not be"] if owners else []
-            continue
-        if not owners and not _has_room_anywhere(world, spec, group):
-            continue
-        if len(owners) != 1 or owners[0] not in candidates_of(spec, group):
-            found.append(f"{group.name} is active on {' and '.join(owners) or 'no node'}")
-            continue
-        process = world.machines[owners[0]].process
-        if process is not None and process.node.member.groups[group.name].state is not GroupState.STARTED:
-            found.append(f"{group.name} is not started on {owners[0]}")
-        for leader in group.together_with:
-            if world.checker.owners(leader) not in ([], owners):
-                found.append(f"{group.name} is not where {leader} is")
-        for other in group.apart_from:
-            if world.checker.owners(other) == owners:
-                found.append(f"{group.name} is where {other} is")
+        found += _wrong_with(world, spec, group)
+    return found
+
+
+def _wrong_with(world: World, spec: ClusterSpec, group: GroupSpec) -> list[str]:
+    owners = world.checker.owners(group.name)
+    if not _wanted(spec, group):
+        return [f"{group.name} is active on {' and '.join(owners)}, and shall not be"] if owners else []
+    if not owners and not _has_room_anywhere(world, spec, group):
+        return []
+    if len(owners) != 1 or owners[0] not in candidates_of(spec, group):
+        return [f"{group.name} is active on {' and '.join(owners) or 'no node'}"]
+    found = []
+    process = world.machines[owners[0]].process
+    if process is not None and process.node.member.groups[group.name].state is not GroupState.STARTED:
+        found.append(f"{group.name} is not started on {owners[0]}")
+    for leader in group.together_with:
+        if world.checker.owners(leader) not in ([], owners):
+            found.append(f"{group.name} is not where {leader} is")
+    for other in group.apart_from:
+        if world.checker.owners(other) == owners:
+            found.append(f"{group.name} is where {other} is")
     return found

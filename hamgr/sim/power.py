@@ -9,15 +9,15 @@ the device (`lying-device`), not to hamgr.
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
 
 from hamgr.core.effects import Fence
 from hamgr.core.events import FenceFinished, FenceOutcome
 from hamgr.fencing.verdict import Evidence, Order, Reading, judge
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Machine, Process
-    from hamgr.sim.world import World
+from hamgr.sim.checks.invariants import Checker
+from hamgr.sim.machines.machine import Machine
+from hamgr.sim.machines.process import Process
+from hamgr.sim.universe import Universe
 
 AGENT_TIMEOUT = 4.0
 """Seconds after which an agent that hears nothing from its device is killed."""
@@ -36,9 +36,12 @@ class FenceMode(enum.Enum):
 
 
 class Power:
-    def __init__(self, world: World) -> None:
-        self._world = world
-        self.modes = dict.fromkeys(world.spec.names, FenceMode.OK)
+    def __init__(self, universe: Universe, machines: Mapping[str, Machine], checker: Checker) -> None:
+        self._universe = universe
+        self._machines = machines
+        self._checker = checker
+        self._rng = universe.rng("power")
+        self.modes = dict.fromkeys(machines, FenceMode.OK)
         self.fenced: set[str] = set()
         """The nodes that a fence agent ever read as off."""
         self._unsure: set[tuple[Process, str]] = set()
@@ -54,38 +57,37 @@ class Power:
 
     def fence(self, process: Process, order: Fence) -> None:
         """Run the agents of one level. They go on when the daemon that began them is paused or dead."""
-        world = self._world
-        victim = world.machines[order.node]
-        low, high = world.conditions.fence
-        took = low if low == high else world.power_rng.uniform(low, high)
+        victim = self._machines[order.node]
+        low, high = self._universe.conditions.fence
+        took = low if low == high else self._rng.uniform(low, high)
         mode = self._mode(order.node)
         process.note(f"fence {order.fence} of {order.node} at level {order.level + 1} begins ({mode.value})")
         match mode:
             case FenceMode.OK:
-                world.engine.after(took * 0.8, self._off, victim)
-                world.engine.after(took, self._read_back, process, order)
+                self._universe.engine.after(took * 0.8, self._off, victim)
+                self._universe.engine.after(took, self._read_back, process, order)
             case FenceMode.FAIL:
-                world.engine.after(took, self._ended, process, order, Order.REFUSED, None, False)
+                self._universe.engine.after(took, self._ended, process, order, Order.REFUSED, None, False)
             case FenceMode.HANG:
                 self._give_up(process, order)
             case FenceMode.LATE:
                 self._give_up(process, order)
-                world.engine.after(AGENT_TIMEOUT + took, self._off, victim)
+                self._universe.engine.after(AGENT_TIMEOUT + took, self._off, victim)
             case FenceMode.ECHO if order.node in self._ordered:
-                world.engine.after(took, self._ended, process, order, Order.NEEDLESS, Reading.OFF, True)
+                self._universe.engine.after(took, self._ended, process, order, Order.NEEDLESS, Reading.OFF, True)
             case FenceMode.ECHO:
                 self._ordered.add(order.node)
                 self._give_up(process, order)
             case FenceMode.LIE:
-                world.engine.after(took, self._lie, process, order)
+                self._universe.engine.after(took, self._lie, process, order)
 
     def _lie(self, process: Process, order: Fence) -> None:
-        if self._world.machines[order.node].powered:
-            self._world.checker.lied(order.node)
+        if self._machines[order.node].powered:
+            self._checker.lied(order.node)
         self._ended(process, order, Order.DONE, Reading.OFF, False)
 
     def _mode(self, node: str) -> FenceMode:
-        mode, conditions, rng = self.modes[node], self._world.conditions, self._world.power_rng
+        mode, conditions, rng = self.modes[node], self._universe.conditions, self._rng
         if mode is FenceMode.OK and conditions.fence_fails and rng.random() < conditions.fence_fails:
             return rng.choice((FenceMode.FAIL, FenceMode.HANG))
         if mode is FenceMode.OK and conditions.fence_late and rng.random() < conditions.fence_late:
@@ -93,16 +95,16 @@ class Power:
         return mode
 
     def _give_up(self, process: Process, order: Fence) -> None:
-        self._world.engine.after(AGENT_TIMEOUT, self._ended, process, order, Order.INTERRUPTED, None, False)
+        self._universe.engine.after(AGENT_TIMEOUT, self._ended, process, order, Order.INTERRUPTED, None, False)
 
     def _off(self, victim: Machine) -> None:
         if victim.powered:
-            self._world.trace.counts["fenced"] += 1
+            self._universe.trace.counts["fenced"] += 1
         victim.power_off("fenced")
-        self._world.repower(victim)
+        victim.repower()
 
     def _read_back(self, process: Process, order: Fence) -> None:
-        reading = Reading.ON if self._world.machines[order.node].powered else Reading.OFF
+        reading = Reading.ON if self._machines[order.node].powered else Reading.OFF
         self._ended(process, order, Order.DONE, reading, False)
 
     def _ended(self, process: Process, order: Fence, how: Order, reading: Reading | None, echoes: bool) -> None:
@@ -115,8 +117,8 @@ class Power:
             self._unsure.discard(who)
         if found.outcome is FenceOutcome.CONFIRMED:
             self.fenced.add(order.node)
-            if not self._world.machines[order.node].powered:
-                self._world.checker.read_off(order.node)
+            if not self._machines[order.node].powered:
+                self._checker.read_off(order.node)
         if process.alive:
             process.note(f"fence {order.fence} of {order.node} ends: {found.outcome.value}, {found.reason}")
         process.post(FenceFinished(order.fence, order.node, found.outcome, found.reason))

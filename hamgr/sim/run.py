@@ -9,9 +9,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from hamgr.core.cluster import ClusterSpec
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import Conditions, random_conditions
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.peace import peace
 from hamgr.sim.schedule import random_faults
 from hamgr.sim.shape import Wanted, random_spec, with_placement, with_policy, with_voters, with_votes
@@ -84,7 +84,7 @@ def run(what: Plan, faults: Sequence[Fault] | None = None, show: Callable[[str],
     world = World(what.spec, what.conditions, what.seed, trace, what.arbiter_on_disk)
     failure = None
     try:
-        world.begin(what.faults if faults is None else faults, what.started)
+        begin(world, what.faults if faults is None else faults, what.started)
         world.engine.run_until(what.duration)
         peace(world)
     except Violation as violation:

@@ -11,9 +11,9 @@ from typing import Any
 
 from hamgr.core.cluster import ClusterSpec
 from hamgr.sim import faults
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM, Conditions
 from hamgr.sim.faults import ARBITER, USAGE, Fault, TimelineError
-from hamgr.sim.invariants import Violation
 from hamgr.sim.peace import peace
 from hamgr.sim.power import FenceMode
 from hamgr.sim.run import Plan
@@ -173,7 +173,7 @@ def play(scenario: Scenario, show: Callable[[str], None] | None = None) -> Playe
     world = World(scenario.spec, scenario.conditions, scenario.seed, trace, scenario.arbiter_on_disk)
     failure = ""
     try:
-        world.begin((), scenario.started)
+        world.start(scenario.started)
         for line in scenario.lines:
             if line.words != PEACE:
                 world.engine.at(line.at, _take, world, line)

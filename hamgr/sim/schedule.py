@@ -1,4 +1,7 @@
-"""A seed's faults, all drawn before the run begins: so a run can be repeated with some of them left out."""
+"""A seed's faults, all drawn before the run begins: so a run can be repeated with some of them left out.
+
+The file is long because it is one catalogue: the weights of the episodes, then each episode, to be read by itself.
+"""
 
 from __future__ import annotations
 

@@ -301,27 +301,27 @@ def read_spec(path: Path) -> tuple[ClusterSpec, dict[str, Any], dict[str, Any]]:
     return spec, run, conditions
 
 
+def _toml(found: object) -> str:
+    if isinstance(found, bool):
+        return str(found).lower()
+    if isinstance(found, Mode | Algorithm | Placement):
+        found = found.value
+    if isinstance(found, dict):
+        return "{ " + ", ".join(f"{key} = {amount}" for key, amount in found.items()) + " }"
+    if isinstance(found, str):
+        return f'"{found}"'
+    if isinstance(found, tuple):
+        return "[" + ", ".join(_toml(item) for item in found) + "]"
+    return str(found)
+
+
 def spec_to_toml(spec: ClusterSpec) -> str:
     """The cluster.toml from which `read_spec` makes this cluster again."""
-
-    def value(found: object) -> str:
-        if isinstance(found, bool):
-            return str(found).lower()
-        if isinstance(found, Mode | Algorithm | Placement):
-            found = found.value
-        if isinstance(found, dict):
-            return "{ " + ", ".join(f"{key} = {amount}" for key, amount in found.items()) + " }"
-        if isinstance(found, str):
-            return f'"{found}"'
-        if isinstance(found, tuple):
-            return "[" + ", ".join(value(item) for item in found) + "]"
-        return str(found)
-
-    lines = [f"nodes = {value(spec.names)}"]
+    lines = [f"nodes = {_toml(spec.names)}"]
     keys = [key for key in sorted(_TOP - {"on_quorum_loss"}) if getattr(spec, key) is not None]
-    lines += [f"{key} = {value(getattr(spec, key))}" for key in keys]
-    lines.append(f"on_quorum_loss = {value(spec.on_quorum_loss.value)}")
-    lines += ["", "[timing]", *(f"{key} = {value(getattr(spec.timing, key))}" for key in sorted(_TIMING))]
+    lines += [f"{key} = {_toml(getattr(spec, key))}" for key in keys]
+    lines.append(f"on_quorum_loss = {_toml(spec.on_quorum_loss.value)}")
+    lines += ["", "[timing]", *(f"{key} = {_toml(getattr(spec.timing, key))}" for key in sorted(_TIMING))]
     lines += ["", "[fence_levels]", *(f"{node.name} = {node.fence_levels}" for node in spec.nodes)]
     watched = [node for node in spec.nodes if node.watchdog_timeout is not None]
     if watched:
@@ -331,9 +331,9 @@ def spec_to_toml(spec: ClusterSpec) -> str:
     if any(node.fence_delays for node in spec.nodes):
         lines += ["", "[fence_delays]", *(f"{node.name} = {list(node.fence_delays)}" for node in spec.nodes)]
     if any(node.capacity for node in spec.nodes):
-        lines += ["", "[capacity]", *(f"{node.name} = {value(dict(node.capacity))}" for node in spec.nodes)]
+        lines += ["", "[capacity]", *(f"{node.name} = {_toml(dict(node.capacity))}" for node in spec.nodes)]
     for group in spec.groups:
         lines += ["", f"[group.{group.name}]"]
-        lines += [f"{key} = {value(getattr(group, key))}" for key in sorted(_GROUP - {"needs"})]
-        lines += [f"needs = {value(dict(group.needs))}"] if group.needs else []
+        lines += [f"{key} = {_toml(getattr(group, key))}" for key in sorted(_GROUP - {"needs"})]
+        lines += [f"needs = {_toml(dict(group.needs))}"] if group.needs else []
     return "\n".join(lines)

@@ -1,42 +1,36 @@
-"""One universe: machines, network, arbiter, power and operators under one virtual clock, all from one seed."""
+"""One world: machines, network, arbiter, power and operators under one virtual clock, all from one seed."""
 
 from __future__ import annotations
 
 import itertools
-import random
 from collections.abc import Iterable
 
 from hamgr.core.cluster import ClusterSpec
+from hamgr.core.effects import AskArbiter, BringConfig, Fence, Reply, Send
 from hamgr.core.electorate import ARBITER, Electorates
 from hamgr.core.events import PacketReceived
-from hamgr.core.messages import Packet
-from hamgr.core.tiebreak.decide import VoteBook
-from hamgr.sim import faults
-from hamgr.sim.arbitration import STRANGER, WHO, Arbitration, Kept
+from hamgr.core.messages import ArbiterAnswer, Packet
+from hamgr.sim.arbiters.host import WHO
+from hamgr.sim.arbiters.routing import Arbiters
+from hamgr.sim.checks.copies import CopyChecker
+from hamgr.sim.checks.invariants import Checker
 from hamgr.sim.conditions import CALM, Conditions
 from hamgr.sim.configs import Configs
-from hamgr.sim.copies import BOOT, Copy
-from hamgr.sim.diskarbitration import DiskArbitration
-from hamgr.sim.engine import Engine
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Checker
-from hamgr.sim.machine import UNEDITED, Machine
+from hamgr.sim.machines.machine import FIRST, UNEDITED, Machine, Outward
+from hamgr.sim.machines.process import Process
+from hamgr.sim.machines.services import Trouble
 from hamgr.sim.network import Network
 from hamgr.sim.operators import Operators
 from hamgr.sim.power import Power
-from hamgr.sim.services import Trouble
 from hamgr.sim.trace import Trace
+from hamgr.sim.universe import Universe
 
-RESTART = 2.0
-"""Seconds after which the init system tries again to start a daemon that could not start."""
-
-
-RELOAD = (0.3, 1.2)
-"""Seconds that a daemon needs to start anew."""
+COPY_BOOT = 0.5
+"""Seconds from the power to the daemon of a copy."""
 
 
 class World:
-    """Each part draws from a generator of its own, so that what one part does changes little for the others."""
+    """Makes the parts, and carries between them what leaves a machine. No part knows the world."""
 
     def __init__(
         self,
@@ -47,56 +41,60 @@ class World:
         arbiter_on_disk: bool = False,
     ) -> None:
         self.spec = spec
-        self.conditions = conditions
         self.trace = trace or Trace()
-        self.engine = Engine()
-        self.machine_rng = random.Random(f"{seed}/machine")
-        self.disk_rng = random.Random(f"{seed}/disk")
-        self.service_rng = random.Random(f"{seed}/service")
-        self.power_rng = random.Random(f"{seed}/power")
-        self.arbiter_rng = random.Random(f"{seed}/arbiter")
-        self.operator_rng = random.Random(f"{seed}/operator")
-        network_rng = random.Random(f"{seed}/network")
-        self.network = Network(self.engine, spec.link_names, conditions, network_rng, self._arrived)
-        self.checker = Checker(self)
-        self.operators = Operators(self)
-        self.configs = Configs(self)
-        self.power = Power(self)
-        kind: type[Arbitration | DiskArbitration] = DiskArbitration if arbiter_on_disk else Arbitration
-        self.arbitration = kind(self) if spec.arbiter else None
-        self.second: Arbitration | None = None
-        """Another process over the same store."""
-        self.stranger: Arbitration | None = None
-        """An arbiter with a store of its own, and votes of its own."""
-        if isinstance(self.arbitration, Arbitration):
-            self.second = Arbitration(self, self.arbitration.kept, "second")
-        if self.arbitration is not None:
-            self.stranger = Arbitration(self, Kept(STRANGER, VoteBook(voter=True)), "stranger")
-        self.elsewhere: dict[str, Arbitration | DiskArbitration] = {}
-        """The nodes whose arbiter's address leads to another process than the first."""
+        universe = self._universe = Universe(seed, conditions, self.trace)
+        self.engine = universe.engine
         self._numbers = itertools.count(1)
-        self.machines = {name: Machine(self, name) for name in spec.names}
-        self.copies: dict[str, Copy] = {}
+        self._specs = {FIRST: spec}
+        self.machines: dict[str, Machine] = {}
+        self.copies: dict[str, Machine] = {}
         """Machines that run with the disk, the name and the keys of another one."""
-        self.ambiguous: set[str] = set()
-        """The nodes whose name two machines ever had."""
+        self.network = Network(self.engine, spec.link_names, conditions, universe.rng("network"), self._arrived)
+        self.arbiters = Arbiters(universe, spec, self.machines, self._arbiter_answered, arbiter_on_disk)
+        self.arbitration = self.arbiters.own
+        self.checker = Checker(self.engine, spec, self.machines, self.copies, self.arbitration)
+        self.machines.update((name, self._new_machine(name, self.checker)) for name in spec.names)
+        self.power = Power(universe, self.machines, self.checker)
+        self.operators = Operators(universe, self.machines, self.checker)
+        self.configs = Configs(universe, self.machines, self.network, self.operators, self.wipe, self._specs)
 
-    def begin(self, faults_: Iterable[Fault], started: Iterable[str]) -> None:
-        """Start the arbiter and these nodes, and make the faults due."""
-        if self.arbitration is not None and self.stranger is not None:
-            self.arbitration.start()
-            self.stranger.start()
-        for name in started:
+    def start(self, nodes: Iterable[str]) -> None:
+        """Start the arbiter and these nodes."""
+        self.arbiters.start()
+        for name in nodes:
             self.machines[name].power_on()
             self.machines[name].start_daemon()
-        for fault in faults_:
-            self.engine.at(fault.at, faults.apply, self, fault)
+
+    def _new_machine(self, name: str, checker: Checker | CopyChecker) -> Machine:
+        return Machine(self._universe, name, self.new_number(), self._specs, checker, self._carry, self._process_ended)
 
     def new_number(self) -> int:
         """The fingerprint of hardware that was never seen before."""
         return next(self._numbers)
 
-    # -- what arrives -------------------------------------------------------------------------------------------
+    # -- between the parts --------------------------------------------------------------------------------------
+
+    def _carry(self, machine: Machine, process: Process, effect: Outward) -> None:
+        match effect:
+            case Send(to, to_incarnation, body, number) if not process.muted:
+                machine.observer.sends(process, to, body)
+                self.network.send(Packet(machine.name, process.incarnation, to, to_incarnation, body, number))
+            case AskArbiter(report) if not process.muted:
+                self.arbiters.report(machine, process, report)
+            case BringConfig(to, life, digest) if not process.muted:
+                self.configs.bring(process, to, life, digest)
+            case Fence():
+                machine.observer.fences(process, effect)
+                self.power.fence(process, effect)
+            case Reply():
+                self.operators.replied(process, effect)
+
+    def _process_ended(self, process: Process) -> None:
+        self.operators.process_ended(process)
+        self.arbiters.process_ended(process)
+
+    def _arbiter_answered(self, store: str, answer: ArbiterAnswer) -> None:
+        self.checker.votes.arbiter_answers(store, answer)
 
     def _arrived(self, link: str, packet: Packet) -> None:
         copy = self.copies.get(packet.to)
@@ -106,38 +104,18 @@ class World:
             if process is not None and not process.muted and packet.to_incarnation in (0, process.incarnation):
                 process.post(PacketReceived(link, packet))
 
-    # -- power --------------------------------------------------------------------------------------------------
-
-    def repower(self, machine: Machine) -> None:
-        """Somebody, or the device itself, powers the machine on again after a while."""
-        span = self.conditions.repower
-        if span is not None:
-            self.engine.after(self.machine_rng.uniform(*span), self.boot, machine)
-
-    def boot(self, machine: Machine) -> None:
-        """Power it on; its init system starts the daemon, again and again until it starts."""
-        if machine.powered or machine.held_off:
-            return
-        machine.power_on()
-        self.engine.after(self.machine_rng.uniform(*self.conditions.boot), self._daemon, machine, machine.boots)
-
-    def _daemon(self, machine: Machine, boot: int) -> None:
-        if machine.boots == boot and machine.powered and machine.process is None and not machine.start_daemon():
-            self.engine.after(RESTART, self._daemon, machine, boot)
-
-    def restart(self, machine: Machine) -> None:
-        """Its daemon ended to start anew."""
-        self.engine.after(self.machine_rng.uniform(*RELOAD), self._daemon, machine, machine.boots)
+    # -- copies -------------------------------------------------------------------------------------------------
 
     def copy(self, name: str, alike: bool = False, deaf: bool = False) -> None:
         """A copy of the machine's disk starts on other hardware, if it is at work and has no copy yet. Before any
         coordinator admitted the original, nobody could tell which of the two is one."""
         original = self.machines[name]
         if name not in self.copies and original.process is not None and original.is_known:
-            self.ambiguous.add(name)
-            copy = self.copies[name] = Copy(self, original, alike, deaf)
+            self.checker.ambiguous.add(name)
+            copy = self.copies[name] = self._new_machine(name, CopyChecker(self.checker, original))
+            copy.become_copy(original, alike, deaf)
             copy.power_on()
-            self.engine.after(BOOT, self._daemon, copy, copy.boots)
+            copy.start_daemon_in(COPY_BOOT)
 
     def end_copy(self, name: str) -> None:
         """Somebody switches it off, for good."""
@@ -146,28 +124,15 @@ class World:
             copy.power_off("somebody switches the copy off")
             copy.held_off = True
 
-    # -- the arbiter --------------------------------------------------------------------------------------------
-
-    def arbiter_of(self, node: str) -> Arbitration | DiskArbitration | None:
-        return self.elsewhere.get(node, self.arbitration)
-
-    def lead(self, node: str, to: Arbitration | DiskArbitration | None) -> None:
-        """Where the address of a node's arbiter leads to from now on. Before there is a stranger, all must have it on
-        record which store is the cluster's."""
-        durables = [machine.disk.durable for machine in self.machines.values()]
-        if to is self.stranger and not all(durable.state.arbiter or not durable.initialised for durable in durables):
-            return
-        before = self.arbiter_of(node)
-        if to is None or before is None or to is before:
-            return
-        if to is self.second and not to.up:
-            # From now on there are two processes, and each looks before it speaks.
-            to.kept.shared = True
-            to.start()
-        before.dismiss(node)
-        self.elsewhere[node] = to
-
     # -- the voters ---------------------------------------------------------------------------------------------
+
+    def wipe(self, machine: Machine) -> bool:
+        """Empty its disk; False, and nothing happens, if the cluster can't bear that."""
+        if not self.may_wipe(machine.name):
+            return False
+        machine.disk.wipe()
+        self.checker.votes.wiped(machine)
+        return True
 
     def may_wipe(self, voter: str) -> bool:
         """May this voter lose its memory too, with a majority still left that has one?"""
@@ -193,17 +158,12 @@ class World:
     def repair(self, conditions: Conditions = CALM) -> None:
         """The faults stop and everything is mended: all that can be powered on and healed is."""
         self.trace.note(self.engine.now, "---", "the faults are over, everything is repaired")
-        self.conditions = self.network.conditions = conditions
+        self._universe.conditions = self.network.conditions = conditions
         self.network.extra_loss = 0.0
         self.network.heal()
         for name in list(self.copies):
             self.end_copy(name)
-        for name in self.spec.names:
-            self.lead(name, self.arbitration)
-        if self.arbitration is not None:
-            self.arbitration.heal()
-            self.arbitration.store_fails = False
-            self.arbitration.start()
+        self.arbiters.repair()
         self.power.repair()
         for machine in self.machines.values():
             machine.disk.repair(conditions)
@@ -220,6 +180,6 @@ class World:
             if process is not None and process.muted:
                 machine.power_off("reset by an operator, as it is silent")
             if not machine.powered:
-                self.boot(machine)
+                machine.boot()
             elif process is None:
                 machine.start_daemon()

@@ -15,7 +15,7 @@ from hamgr.core.node import Node
 from hamgr.core.requests import PATIENCE
 from hamgr.core.undo import Memory
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.run import plan, run
 from hamgr.sim.shape import LINKS, Wanted
 from hamgr.sim.world import World
@@ -37,7 +37,7 @@ request = st.tuples(st.sampled_from(Verb), word, word, word, words, words)
 def asked(spec: ClusterSpec, requests: list[tuple[Any, ...]], *faults: Fault) -> World:
     """Each request at another node than the last, half a second apart; every one must be answered."""
     world = World(spec, CALM, 1)
-    world.begin(faults, spec.names)
+    begin(world, faults, spec.names)
     world.engine.run_until(UP)
     answers: dict[int, list[str]] = {}
     for number, (verb, node, group, config, nodes, groups) in enumerate(requests):

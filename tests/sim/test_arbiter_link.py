@@ -12,7 +12,7 @@ from hamgr.core.cluster import Algorithm, ClusterSpec, GroupSpec, NodeSpec, Quor
 from hamgr.core.effects import Kind
 from hamgr.core.status import Status
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.shape import BRISK, LINKS
 from hamgr.sim.world import World
 
@@ -42,7 +42,7 @@ def flapping(nodes: str, seed: int) -> list[Fault]:
 @pytest.mark.parametrize(("nodes", "algorithm"), [("ab", Algorithm.FFSPLIT), ("abc", Algorithm.LAST_MAN_STANDING)])
 def test_for_an_hour_the_arbiters_link_flaps_and_nothing_moves(nodes: str, algorithm: Algorithm) -> None:
     world = World(cluster(nodes, algorithm), CALM, 7)
-    world.begin(flapping(nodes, 7), nodes)
+    begin(world, flapping(nodes, 7), nodes)
     world.engine.run_until(19.0)
     before = {kind: world.trace.counts[kind.value] for kind in MOVES}
     assert before[Kind.GROUP_STARTED] == 1
@@ -59,7 +59,7 @@ def status_of(world: World, node: str) -> Status:
 
 def test_the_status_warns_while_the_arbiter_is_lost() -> None:
     world = World(cluster("ab", Algorithm.FFSPLIT), CALM, 1)
-    world.begin([Fault(10.0, ("arbiter-down",)), Fault(30.0, ("arbiter-up",))], "ab")
+    begin(world, [Fault(10.0, ("arbiter-down",)), Fault(30.0, ("arbiter-up",))], "ab")
     world.engine.run_until(20.0)
     for node in "ab":
         found = status_of(world, node)
@@ -73,7 +73,7 @@ def test_the_status_warns_while_the_arbiter_is_lost() -> None:
 @pytest.mark.parametrize("policy", QuorumLoss)
 def test_when_arbiter_and_peer_are_lost_together_the_survivor_stops_or_freezes_and_says_so(policy: QuorumLoss) -> None:
     world = World(replace(cluster("ab", Algorithm.FFSPLIT), on_quorum_loss=policy), CALM, 1)
-    world.begin([Fault(10.0, ("arbiter-down",)), Fault(10.0, ("power-off", "b"))], "ab")
+    begin(world, [Fault(10.0, ("arbiter-down",)), Fault(10.0, ("power-off", "b"))], "ab")
     world.engine.run_until(30.0)
     assert world.checker.owners("web") == ([] if policy is QuorumLoss.STOP else ["a"])
     found = status_of(world, "a")
@@ -91,7 +91,7 @@ def test_when_arbiter_and_peer_are_lost_together_the_survivor_stops_or_freezes_a
 
 def test_who_leads_by_the_arbiters_vote_can_say_why_it_got_it() -> None:
     world = World(cluster("ab", Algorithm.FFSPLIT), CALM, 1)
-    world.begin([Fault(10.0, ("power-off", "a"))], "ab")
+    begin(world, [Fault(10.0, ("power-off", "a"))], "ab")
     world.engine.run_until(20.0)
     found = status_of(world, "b")
     assert (found.arbiter.why, found.votes, found.all_votes) == ("b is the only claimant", 2, 3)

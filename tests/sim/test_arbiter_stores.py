@@ -12,9 +12,9 @@ from hamgr.core.arbitration import counts
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.events import Verb
 from hamgr.core.messages import ArbiterAnswer, ClusterState
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.run import plan
 from hamgr.sim.scenario import play, read
 from hamgr.sim.shape import Wanted
@@ -29,7 +29,7 @@ def two_nodes() -> ClusterSpec:
 
 def world(*lines: tuple[float, str]) -> World:
     made = World(two_nodes(), CALM, 1)
-    made.begin([Fault(at, tuple(line.split())) for at, line in lines], "ab")
+    begin(made, [Fault(at, tuple(line.split())) for at, line in lines], "ab")
     return made
 
 
@@ -120,7 +120,7 @@ def test_seeds_lead_nodes_to_a_strange_store() -> None:
 
 def test_the_invariant_is_of_each_store() -> None:
     made = world()
-    made.checker.arbiter_answers("a1", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="a"))
-    made.checker.arbiter_answers("57", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="b"))
+    made.checker.votes.arbiter_answers("a1", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="a"))
+    made.checker.votes.arbiter_answers("57", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="b"))
     with pytest.raises(Violation, match="before that it was a"):
-        made.checker.arbiter_answers("a1", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="b"))
+        made.checker.votes.arbiter_answers("a1", ArbiterAnswer(1, True, 5, vote_epoch=5, voted_for="b"))

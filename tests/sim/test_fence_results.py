@@ -63,7 +63,7 @@ def test_of_two_nodes_that_lose_each_other_always_exactly_one_survives_and_is_no
     spec = two_nodes(tmp_path)
     for seed in range(100):
         world = World(spec, CALM, seed, Trace(None))
-        world.begin((), spec.names)
+        world.start(spec.names)
         world.engine.run_until(10.0 + seed * 0.037)
         assert world.checker.owners("web") == ["a"]
         apply(world, Fault(world.engine.now, ("cut", "a", "b")))

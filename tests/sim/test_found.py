@@ -7,7 +7,7 @@ import dataclasses
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Timing
 from hamgr.core.events import Verb
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.shape import LINKS
 from hamgr.sim.world import World
 
@@ -29,7 +29,7 @@ def universe(spec: ClusterSpec, until: float, *lines: str) -> World:
         at, *words = line.split()
         faults.append(Fault(float(at.removesuffix("s")), tuple(words)))
     world = World(spec, CALM, 1)
-    world.begin(faults, spec.names)
+    begin(world, faults, spec.names)
     world.engine.run_until(until)
     return world
 
@@ -69,7 +69,7 @@ def test_a_watchdog_frees_the_groups_of_a_killed_daemon_where_there_is_a_majorit
 def test_a_request_of_a_new_life_is_not_taken_for_one_of_the_life_before() -> None:
     """Each life numbers its requests from 1; the coordinator gave the answer to the former life's, and did nothing."""
     world = World(TWO, CALM, 1)
-    world.begin([Fault(20.0, ("kill", "b")), Fault(20.5, ("start", "b"))], TWO.names)
+    begin(world, [Fault(20.0, ("kill", "b")), Fault(20.5, ("start", "b"))], TWO.names)
     for at, to in ((15.0, "b"), (40.0, "a")):
         world.engine.run_until(at)
         world.operators.ask(Verb.TAKEOVER, to, "web", at="b")

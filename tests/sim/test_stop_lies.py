@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
-from hamgr.sim.services import Service
+from hamgr.sim.faults import Fault, begin
+from hamgr.sim.machines.services import Service
 from hamgr.sim.shape import BRISK, LINKS
 from hamgr.sim.world import World
 
@@ -32,7 +32,7 @@ def tell(*lines: str) -> World:
         at, *words = line.split()
         faults.append(Fault(float(at.removesuffix("s")), tuple(words)))
     world = World(SPEC, CALM, 1)
-    world.begin(faults, SPEC.names)
+    begin(world, faults, SPEC.names)
     world.engine.run_until(40.0)
     return world
 

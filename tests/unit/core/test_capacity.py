@@ -8,9 +8,9 @@ from wholenodes import Cluster
 from hamgr.core.capacity import Room, bundles, in_turn
 from hamgr.core.cluster import ClusterSpec, GroupSpec, LinkSpec, NodeSpec, Placement
 from hamgr.core.events import OperatorAsked, Verb
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.shape import BRISK
 from hamgr.sim.world import World
 
@@ -148,7 +148,7 @@ def test_more_than_a_node_has_is_never_started_there_and_the_simulator_would_see
 
     def lose_a() -> World:
         world = World(spec, CALM, 1)
-        world.begin([Fault(10.0, ("power-off", "a"))], spec.names)
+        begin(world, [Fault(10.0, ("power-off", "a"))], spec.names)
         world.engine.run_until(40.0)
         return world
 

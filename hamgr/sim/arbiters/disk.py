@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from hamgr.core.election import newest
 from hamgr.core.events import ArbiterAnswered, ArbiterLost
@@ -25,11 +24,11 @@ from hamgr.core.tiebreak.diskvote import (
     Tell,
     View,
 )
-from hamgr.sim.disk import SLOW
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Process
-    from hamgr.sim.world import World
+from hamgr.sim.arbiters.host import Answered
+from hamgr.sim.machines.disk import SLOW
+from hamgr.sim.machines.machine import Machine
+from hamgr.sim.machines.process import Process
+from hamgr.sim.universe import Universe
 
 WHO = "disk"
 REFUSED = 0.01
@@ -70,10 +69,11 @@ class _Operation:
 class _Session:
     """One life of one daemon, with the disk as it is since its last initialisation."""
 
-    def __init__(self, process: Process, generation: int, store: str) -> None:
+    def __init__(self, machine: Machine, process: Process, generation: int, store: str) -> None:
+        self.machine = machine
         self.process = process
         self.generation = generation
-        self.arbiter = DiskArbiter(process.machine.name, process.incarnation, store)
+        self.arbiter = DiskArbiter(process.name, process.incarnation, store)
         self.timer = 0
 
 
@@ -82,10 +82,15 @@ class DiskArbitration:
     happened. Reads are no pictures of one moment. What a dead daemon had asked for still happens on a living machine.
     """
 
-    def __init__(self, world: World) -> None:
-        self._world = world
-        self._contents = {name: _Content() for name in world.spec.names}
-        self._paths = {name: _Path() for name in world.spec.names}
+    def __init__(
+        self, universe: Universe, machines: Mapping[str, Machine], answered: Answered, names: Collection[str]
+    ) -> None:
+        self._universe = universe
+        self._machines = machines
+        self._answered = answered
+        self._rng = universe.rng("arbiter")
+        self._contents = {name: _Content() for name in names}
+        self._paths = {name: _Path() for name in names}
         self._sessions: dict[Process, _Session] = {}
         self._generation = 0
         self.store = "d1"
@@ -132,14 +137,14 @@ class DiskArbitration:
 
     def dismiss(self, node: str) -> None:
         """The node turns to another arbiter."""
-        process = self._world.machines[node].process
+        process = self._machines[node].process
         if process is not None and process in self._sessions:
             del self._sessions[process]
             process.post(ArbiterLost("it turned to another arbiter"))
 
     def cut(self, node: str) -> None:
         path = self._paths[node]
-        path.frozen = self._world.arbiter_rng.random() < 0.5
+        path.frozen = self._rng.random() < 0.5
         path.failing = not path.frozen
         self._note(f"is {'frozen' if path.frozen else 'failing'} for {node}")
 
@@ -152,43 +157,43 @@ class DiskArbitration:
                 work()
 
     def _note(self, text: str) -> None:
-        self._world.trace.note(self._world.engine.now, WHO, text)
+        self._universe.note(WHO, text)
 
     # -- the daemons --------------------------------------------------------------------------------------------
 
-    def report(self, process: Process, report: ArbiterReport) -> None:
+    def report(self, machine: Machine, process: Process, report: ArbiterReport) -> None:
         session = self._sessions.get(process)
         if session is None or session.generation != self._generation:
-            if self._paths[process.machine.name].busy:
+            if self._paths[process.name].busy:
                 return  # What an earlier one asked for is not over yet: nobody may write beside it.
-            session = self._sessions[process] = _Session(process, self._generation, self.store)
-        self._perform(session, session.arbiter.report(process.machine.local_now(), report))
+            session = self._sessions[process] = _Session(machine, process, self._generation, self.store)
+        self._perform(session, session.arbiter.report(process.local_now(), report))
 
     def process_ended(self, process: Process) -> None:
         self._sessions.pop(process, None)
 
     def _perform(self, session: _Session, effects: list[DiskEffect]) -> None:
         process = session.process
-        self._world.trace.digest(self._world.engine.now, process.machine.label, repr(effects))
+        self._universe.digest(process.label, repr(effects))
         for effect in effects:
             match effect:
                 case Tell(answer):
-                    self._world.checker.arbiter_answers(self.store, answer)
+                    self._answered(self.store, answer)
                     process.post(ArbiterAnswered(answer))
                 case Lost(reason):
                     process.post(ArbiterLost(reason))
                 case WakeAt(time):
                     session.timer += 1
-                    self._world.engine.at(process.machine.clock.true(time), self._wake, session, session.timer)
+                    self._universe.engine.at(process.clock.true(time), self._wake, session, session.timer)
                 case Explain(text):
-                    self._note(f"as {process.machine.name} sees it: {text}")
+                    self._note(f"as {process.name} sees it: {text}")
                 case Look() | PutClaim() | PutSlip() | PutState():
-                    self._begin(_Operation(session, effect, process.machine.boots))
+                    self._begin(_Operation(session, effect, session.machine.boots))
 
     def _wake(self, session: _Session, timer: int) -> None:
         def look_again() -> None:
             if timer == session.timer and self._is_current(session) and not session.process.muted:
-                self._perform(session, session.arbiter.tick(session.process.machine.local_now()))
+                self._perform(session, session.arbiter.tick(session.process.local_now()))
 
         session.process.do(look_again)
 
@@ -198,22 +203,22 @@ class DiskArbitration:
     # -- the disk -----------------------------------------------------------------------------------------------
 
     def _begin(self, operation: _Operation) -> None:
-        rng, conditions = self._world.arbiter_rng, self._world.conditions
+        rng, conditions = self._rng, self._universe.conditions
         self._path(operation).busy = True
         low, high = conditions.disk
         took = low if low == high else rng.uniform(low, high)
         if conditions.disk_slow and rng.random() < conditions.disk_slow:
             took = rng.random() * SLOW
         if not self.up:
-            self._world.engine.after(REFUSED, self._end, operation, "no such device")
+            self._universe.engine.after(REFUSED, self._end, operation, "no such device")
             return
         moments = sorted(rng.random() * took for _ in range(2))
         for moment, part in zip(moments, (0, 1), strict=True):
-            self._world.engine.after(moment, self._unless_frozen, operation, self._happen, part)
-        self._world.engine.after(took, self._unless_frozen, operation, self._finish)
+            self._universe.engine.after(moment, self._unless_frozen, operation, self._happen, part)
+        self._universe.engine.after(took, self._unless_frozen, operation, self._finish)
 
     def _path(self, operation: _Operation) -> _Path:
-        return self._paths[operation.session.process.machine.name]
+        return self._paths[operation.session.process.name]
 
     def _unless_frozen(self, operation: _Operation, then: Callable[..., None], *args: int) -> None:
         path = self._path(operation)
@@ -224,18 +229,23 @@ class DiskArbitration:
 
     def _happen(self, operation: _Operation, part: int) -> None:
         """Half of the slots are read at one moment, half at another; a write is seen from the first on."""
-        rng, machine = self._world.arbiter_rng, operation.session.process.machine
         if operation.session.generation != self._generation:
             return
         if isinstance(operation.ask, Look):
-            names = list(self._contents)
-            for name in names[part::2]:
-                content = self._contents[name]
-                operation.slots[name] = Slot(name, content.slip, content.claim)
-                if operation.ask.states:
-                    operation.state = newest(operation.state, content.state)
-            return
-        if part or not self.up or machine.boots != operation.boot:
+            self._read(operation, operation.ask, part)
+        elif not part:
+            self._write(operation)
+
+    def _read(self, operation: _Operation, look: Look, part: int) -> None:
+        for name in list(self._contents)[part::2]:
+            content = self._contents[name]
+            operation.slots[name] = Slot(name, content.slip, content.claim)
+            if look.states:
+                operation.state = newest(operation.state, content.state)
+
+    def _write(self, operation: _Operation) -> None:
+        rng, machine = self._rng, operation.session.machine
+        if not self.up or machine.boots != operation.boot:
             return
         if not machine.powered and rng.random() < 0.5:
             if isinstance(operation.ask, PutClaim):
@@ -256,8 +266,8 @@ class DiskArbitration:
         return self._path(operation).failing or (self.store_fails and not isinstance(operation.ask, Look))
 
     def _finish(self, operation: _Operation) -> None:
-        chance = self._world.conditions.store_fails
-        fails = self._fails(operation) or not self.up or (chance and self._world.arbiter_rng.random() < chance)
+        chance = self._universe.conditions.store_fails
+        fails = self._fails(operation) or not self.up or (chance and self._rng.random() < chance)
         self._end(operation, "input/output error" if fails else "")
 
     def _end(self, operation: _Operation, reason: str) -> None:
@@ -267,7 +277,7 @@ class DiskArbitration:
         def told() -> None:
             if not self._is_current(session):
                 return
-            now = session.process.machine.local_now()
+            now = session.process.local_now()
             if reason:
                 self._perform(session, session.arbiter.failed(now, reason))
                 return

@@ -6,24 +6,27 @@ holds until that node is off or in the view again; a confirmation about a group 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
 
-from hamgr.core.cluster import GroupSpec, GroupState, Mode
+from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, Mode
 from hamgr.core.events import Verb
+from hamgr.sim.engine import Engine
+from hamgr.sim.machines.machine import Machine
 
-if TYPE_CHECKING:
-    from hamgr.sim.world import World
+OPERATOR = "olivia"
 
 ON_THE_WAY = 5.0
 """Seconds for which an order may still be carried out though it is void since: by the word `online`, or since the node
 that was to be fenced is back."""
 
 
-class Words:
+class Consent:
     """The words of the operators of one world."""
 
-    def __init__(self, world: World) -> None:
-        self._world = world
+    def __init__(self, engine: Engine, spec: ClusterSpec, machines: Mapping[str, Machine]) -> None:
+        self._engine = engine
+        self._spec = spec
+        self._machines = machines
         self._nodes: set[str] = set()
         """Those that a human wants to be fenced, or lets be."""
         self._to_be_fenced: dict[str, float] = {}
@@ -45,27 +48,27 @@ class Words:
         """An operator asks for this somewhere; it may never arrive."""
         if verb is Verb.FENCE:
             self._nodes.add(node)
-            self._to_be_fenced[node] = self._world.engine.now
+            self._to_be_fenced[node] = self._engine.now
         elif verb is Verb.TAKEOVER or verb is Verb.REBALANCE:
             self._wanted_on.setdefault(group, set()).add(node)
         elif verb is Verb.STANDBY:
             self._groups.update(name for name, last in self._last.items() if last == node)
         elif verb is Verb.CONFIRM:
-            nodes = (node,) if node else () if group else self._world.spec.names
-            groups = (group,) if group else () if node else tuple(spec.name for spec in self._world.spec.groups)
+            nodes = (node,) if node else () if group else self._spec.names
+            groups = (group,) if group else () if node else tuple(spec.name for spec in self._spec.groups)
             # Nobody agrees to what is not asked yet.
             self._nodes.update(name for name in nodes if name not in self._view or self._stuck(name))
             self._groups.update(name for name in groups if not self._runs(name))
 
     def _stuck(self, node: str) -> bool:
         """Something on it can't be stopped."""
-        process = self._world.machines[node].process
+        process = self._machines[node].process
         return process is not None and bool(process.node.member.stop_failed)
 
     def _runs(self, group: str) -> bool:
         """A node of the view has it, and does not say that it failed there."""
         for name in self._view:
-            process = self._world.machines[name].process
+            process = self._machines[name].process
             if process is not None and process.node.member.groups[group].state is GroupState.STARTED:
                 return True
         return False
@@ -85,24 +88,24 @@ class Words:
     def standby(self, node: str, standby: bool) -> None:
         """It is on the disk of the node."""
         if not standby:
-            self._online_at[node] = self._world.engine.now
+            self._online_at[node] = self._engine.now
 
     def _on_standby(self, node: str) -> bool:
-        machine = self._world.machines[node]
+        machine = self._machines[node]
         standby = machine.process is not None and machine.process.node.condition.standby
-        just_now = self._world.engine.now < self._online_at.get(node, float("-inf")) + ON_THE_WAY
+        just_now = self._engine.now < self._online_at.get(node, float("-inf")) + ON_THE_WAY
         return standby or machine.disk.durable.standby or just_now
 
     def missing_for_fencing(self, node: str) -> bool:
-        just_now = self._world.engine.now < self._to_be_fenced.get(node, float("-inf")) + ON_THE_WAY
-        return self._world.spec.mode is not Mode.AUTOMATIC and node not in self._nodes and not just_now
+        just_now = self._engine.now < self._to_be_fenced.get(node, float("-inf")) + ON_THE_WAY
+        return self._spec.mode is not Mode.AUTOMATIC and node not in self._nodes and not just_now
 
     def missing_for_start(self, group: GroupSpec, node: str) -> str:
         """Where the group ran last, if a human must say first that it starts here, and did not; else ""."""
         last = self._last.get(group.name, node)
         if group.mode is Mode.AUTOMATIC or group.together_with or node == last:
             return ""
-        if self._world.spec.two_node and node not in self._seen[group.name]:
+        if self._spec.two_node and node not in self._seen[group.name]:
             return ""  # it was not there, and is a quorum alone: it can't know
         told = group.name in self._groups or node in self._wanted_on.get(group.name, ()) or self._on_standby(last)
         return "" if told else last

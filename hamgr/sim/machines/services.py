@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 from hamgr.core.cluster import GroupSpec, GroupState
 from hamgr.core.events import ResourceUnasked
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Machine, Process
+from hamgr.sim.machines.process import Process
+from hamgr.sim.universe import Universe
 
 MONITOR = 1.0
 """Seconds until a monitor finds a failed group."""
@@ -37,14 +36,22 @@ class Service:
 
     A new operation of the same daemon ends the one that is under way, whose end is never reported. What a killed
     daemon had begun goes on.
+
+    daemon: the one that runs on the machine now. changed: hears the group's name when `active` has changed.
     """
 
-    def __init__(self, machine: Machine, spec: GroupSpec) -> None:
-        self._machine = machine
-        self._world = machine.world
+    def __init__(
+        self, universe: Universe, spec: GroupSpec, daemon: Callable[[], Process | None], changed: Callable[[str], None]
+    ) -> None:
+        self._universe = universe
+        self._rng = universe.rng("service")
+        self._daemon = daemon
+        self._changed = changed
         self.spec = spec
         self.active = False
         self.broken = False
+        self.begun = False
+        """It was started here since the boot, without a stop after that: this record outlives daemons."""
         self.trouble = Trouble.NONE
         self.last_active = float("-inf")
         """When it was last seen to be active, in true time; only meaningful while it is not."""
@@ -63,22 +70,22 @@ class Service:
 
     def power_lost(self) -> None:
         self._operation += 1
+        self.begun = False
         self._deactivate()
         self.broken = False
 
     def start(self, process: Process) -> None:
         operation = self._begin(process)
-        self._machine.begun.add(self.spec.name)
-        self._machine.checker.group_starts(self._machine, self.spec.name)
+        self.begun = True
         if not self.active:
             self.active = True
             self.broken = False
-            self._machine.checker.activated(self._machine, self.spec.name)
-        conditions, rng = self._world.conditions, self._world.service_rng
+            self._changed(self.spec.name)
+        conditions, rng = self._universe.conditions, self._rng
         fails = self.trouble is Trouble.START_FAILS
         fails = fails or (conditions.start_fails > 0 and rng.random() < conditions.start_fails)
         took = self._time(conditions.start, self.spec.start_timeout)
-        self._world.engine.after(took, self._started, operation, process, fails)
+        self._universe.engine.after(took, self._started, operation, process, fails)
 
     def _started(self, operation: int, process: Process, fails: bool) -> None:
         if operation != self._operation:
@@ -93,18 +100,18 @@ class Service:
 
     def stop(self, process: Process) -> None:
         operation = self._begin(process)
-        conditions, rng = self._world.conditions, self._world.service_rng
+        conditions, rng = self._universe.conditions, self._rng
         hangs = self.trouble is Trouble.STOP_HANGS
         hangs = hangs or (conditions.stop_fails > 0 and rng.random() < conditions.stop_fails)
         took = self.spec.stop_timeout if hangs else self._time(conditions.stop, self.spec.stop_timeout)
-        self._world.engine.after(took, self._stopped, operation, process, hangs)
+        self._universe.engine.after(took, self._stopped, operation, process, hangs)
 
     def _stopped(self, operation: int, process: Process, hangs: bool) -> None:
         if operation != self._operation:
             return
         if self.trouble is Trouble.CANT_ASK:
             self._unasked(process)
-            self._world.engine.after(ASK_AGAIN, self._stopped, operation, process, hangs)
+            self._universe.engine.after(ASK_AGAIN, self._stopped, operation, process, hangs)
             return
         if hangs and self.active:
             self._report(process, operation, GroupState.STOP_FAILED, "the stop did not end in time")
@@ -118,24 +125,24 @@ class Service:
             return
         self._deactivate()
         self.broken = False
-        self._machine.begun.discard(self.spec.name)
-        if self._machine.process is process:
+        self.begun = False
+        if process.alive:
             self._report(process, operation, GroupState.STOPPED, "")
         else:
-            self._monitor_soon(self._operation)
+            self.monitor_soon()
 
     def probe(self, process: Process) -> None:
         # A stop that a killed daemon had begun is not ended by the next daemon's look.
         operation = self._begin(process) if self._owner in (None, process) else self._operation
-        took = self._time(self._world.conditions.probe, self.spec.start_timeout)
-        self._world.engine.after(took, self._probed, operation, process)
+        took = self._time(self._universe.conditions.probe, self.spec.start_timeout)
+        self._universe.engine.after(took, self._probed, operation, process)
 
     def _probed(self, operation: int, process: Process) -> None:
         if operation != self._operation:
             return
         if self.trouble is Trouble.CANT_ASK:
             self._unasked(process)
-            self._world.engine.after(ASK_AGAIN, self._probed, operation, process)
+            self._universe.engine.after(ASK_AGAIN, self._probed, operation, process)
         elif self.trouble is Trouble.CANT_TELL:
             self._report(process, operation, GroupState.FAILED, "its script is broken")
         elif not self.active:
@@ -152,18 +159,15 @@ class Service:
         """The service dies under its daemon; what is left of it (an address, say) is still active."""
         if self.active:
             self.broken = True
-            self._monitor_soon(self._operation)
+            self.monitor_soon()
 
     def monitor_soon(self) -> None:
-        self._monitor_soon(self._operation)
-
-    def _monitor_soon(self, operation: int) -> None:
-        self._world.engine.after(MONITOR * self._world.service_rng.random(), self._monitored, operation)
+        self._universe.engine.after(MONITOR * self._rng.random(), self._monitored, self._operation)
 
     def _monitored(self, operation: int) -> None:
         if operation != self._operation or self._reported is not GroupState.STARTED:
             return
-        process = self._machine.process
+        process = self._daemon()
         if process is not None and (self.broken or not self.active or self.trouble is Trouble.CANT_TELL):
             self._report(process, operation, GroupState.FAILED, "the monitor found it dead")
 
@@ -174,22 +178,22 @@ class Service:
         return self._operation
 
     def _report(self, process: Process, operation: int, state: GroupState, detail: str) -> None:
-        if self._machine.process is process:
+        if process.alive:
             self._reported = state
             process.group_reported(self.spec.name, state, detail)
 
     def _unasked(self, process: Process) -> None:
-        if self._machine.process is process:
+        if process.alive:
             process.post(ResourceUnasked(self.spec.name, "no process can be made"))
 
     def _deactivate(self) -> None:
         if self.active:
             self.active = False
-            self.last_active = self._world.engine.now
-            self._machine.checker.deactivated(self._machine, self.spec.name)
+            self.last_active = self._universe.engine.now
+            self._changed(self.spec.name)
 
     def _time(self, span: tuple[float, float], limit: float) -> float:
-        slow, rng = self._world.conditions.operation_slow, self._world.service_rng
+        slow, rng = self._universe.conditions.operation_slow, self._rng
         if slow and rng.random() < slow:
             return limit * rng.random()
         low, high = span

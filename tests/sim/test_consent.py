@@ -7,9 +7,9 @@ import pytest
 from hamgr.core.asking import Asking
 from hamgr.core.cluster import ClusterSpec, GroupSpec, Mode, NodeSpec, Timing
 from hamgr.core.fencing import Fencing, Plan, PlanState
+from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
-from hamgr.sim.faults import Fault
-from hamgr.sim.invariants import Violation
+from hamgr.sim.faults import Fault, begin
 from hamgr.sim.shape import LINKS
 from hamgr.sim.world import World
 
@@ -22,7 +22,7 @@ def universe(mode: Mode, group_mode: Mode, *lines: str) -> World:
     group = GroupSpec("web", start_timeout=4.0, stop_timeout=4.0, mode=group_mode)
     faults = [Fault(float(line.split()[0]), tuple(line.split()[1:])) for line in lines]
     world = World(ClusterSpec("words", nodes, (group,), TIMING, LINKS, mode=mode), CALM, 1)
-    world.begin(faults, world.spec.names)
+    begin(world, faults, world.spec.names)
     world.engine.run_until(60.0)
     return world
 

@@ -3,25 +3,26 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from hamgr.core.events import ArbiterAnswered, ArbiterLost
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState
 from hamgr.core.tiebreak.decide import Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
 from hamgr.core.tiebreak.records import put_back
 from hamgr.core.tiebreak.seats import Seats
-
-if TYPE_CHECKING:
-    from hamgr.sim.machine import Process
-    from hamgr.sim.world import World
+from hamgr.sim.machines.machine import Machine
+from hamgr.sim.machines.process import Process
+from hamgr.sim.universe import Universe
 
 WHO = "arbiter"
 HOME, STRANGER = "a1", "57"
 """The identities of the arbiter's store at first, and of the store of another one, which answers by mistake."""
 STALL = 1.5
 """Seconds until a session that nothing comes through is seen to be broken, at most."""
+
+Answered = Callable[[str, ArbiterAnswer], None]
+"""Hears each answer, with the identity of the store that it comes from."""
 
 Call = Callable[[float], list[ArbiterEffect]]
 
@@ -64,9 +65,16 @@ class Arbitration:
     nodes report alone. (Real ones pass that on to each other; here it is worse.)
     """
 
-    def __init__(self, world: World, kept: Kept | None = None, who: str = WHO) -> None:
-        self._world = world
-        self.kept = kept or Kept()
+    def __init__(
+        self, universe: Universe, machines: Mapping[str, Machine], answered: Answered, kept: Kept, who: str
+    ) -> None:
+        self._universe = universe
+        self._machines = machines
+        self._answered = answered
+        self._rng = universe.rng("arbiter")
+        self.kept = kept
+        self.nodes: set[str] = set()
+        """Those whose arbiter's address leads here."""
         self._who = who
         self._arbiter: ClusterArbiter | None = None
         self._seats = Seats(0.0)
@@ -107,13 +115,13 @@ class Arbitration:
             self._life += 1
             make = Stranger if self.store == STRANGER else ClusterArbiter
             self._arbiter = make(self._read(), self.store)
-            self._seats = Seats(self._world.engine.now)
+            self._seats = Seats(self._universe.engine.now)
             self._note("starts")
 
     def crash(self) -> None:
         if self._arbiter is None:
             return
-        if self._storing is not None and self._world.arbiter_rng.random() < 0.5:
+        if self._storing is not None and self._rng.random() < 0.5:
             self.kept.put(self._storing, self._revision)
         self._storing = None
         self._arbiter = None
@@ -121,8 +129,8 @@ class Arbitration:
         self._busy = False
         self._note("is dead")
         self._sessions.clear()
-        for machine in self._world.machines.values():
-            if self._world.arbiter_of(machine.name) is self:
+        for machine in self._machines.values():
+            if machine.name in self.nodes:
                 self._break(machine.name, "the connection was refused")
 
     def wipe(self) -> None:
@@ -133,7 +141,7 @@ class Arbitration:
     def restore(self) -> None:
         """Its record is lost; a backup of any earlier moment takes its place, as by `hamgr-arbiter restore`."""
         assert self._arbiter is None
-        self.kept.lay(put_back(self._world.arbiter_rng.choice(self.kept.copies), VoteBook()))
+        self.kept.lay(put_back(self._rng.choice(self.kept.copies), VoteBook()))
 
     def replace(self) -> None:
         """A new store takes the place of this one, which nobody ever sees again."""
@@ -145,7 +153,7 @@ class Arbitration:
         return self._known
 
     def _note(self, text: str) -> None:
-        self._world.trace.note(self._world.engine.now, self._who, text)
+        self._universe.note(self._who, text)
 
     def _call(self, life: int, call: Call) -> None:
         if self._arbiter is None or life != self._life:
@@ -158,9 +166,9 @@ class Arbitration:
             call = self._calls.popleft()
             if self.kept.shared:
                 self._busy = True
-                self._world.engine.after(self._disk_time(), self._looked_up, self._life, call)
+                self._universe.engine.after(self._disk_time(), self._looked_up, self._life, call)
             else:
-                self._perform(call(self._world.engine.now))
+                self._perform(call(self._universe.engine.now))
 
     def _looked_up(self, life: int, call: Call) -> None:
         """The book as it is now, which is after what the call is about came in."""
@@ -170,28 +178,28 @@ class Arbitration:
         self._busy = False
         if self.kept.revision != self._revision:
             arbiter.restore(self._read())
-        self._perform(call(self._world.engine.now))
+        self._perform(call(self._universe.engine.now))
         self._next()
 
     def _disk_time(self) -> float:
-        low, high = self._world.conditions.disk
-        return low if low == high else self._world.arbiter_rng.uniform(low, high * 5)
+        low, high = self._universe.conditions.disk
+        return low if low == high else self._rng.uniform(low, high * 5)
 
     def _perform(self, effects: list[ArbiterEffect]) -> None:
-        self._world.trace.digest(self._world.engine.now, self._who, repr(effects))
+        self._universe.digest(self._who, repr(effects))
         for index, effect in enumerate(effects):
             match effect:
                 case Store(book):
                     self._busy = True
                     self._storing = book
-                    self._world.engine.after(self._disk_time(), self._stored, self._life, book, effects[index + 1 :])
+                    self._universe.engine.after(self._disk_time(), self._stored, self._life, book, effects[index + 1 :])
                     return
                 case Answer(node, answer):
-                    self._world.checker.arbiter_answers(self.store, answer)
+                    self._answered(self.store, answer)
                     self._answer(node, ArbiterAnswered(answer))
                 case WakeAt(time):
                     self._timer += 1
-                    self._world.engine.at(time, self._tick, self._life, self._timer)
+                    self._universe.engine.at(time, self._tick, self._life, self._timer)
                 case Explain(text):
                     self._note(text)
 
@@ -207,14 +215,14 @@ class Arbitration:
             return
         self._busy = False
         self._storing = None
-        rng, fails = self._world.arbiter_rng, self._world.conditions.store_fails
+        rng, fails = self._rng, self._universe.conditions.store_fails
         if self.store_fails or (fails and rng.random() < fails):
             chance, seen = rng.random(), self._revision
             if chance < 0.5:
                 self.kept.put(book, seen)
             elif chance < 0.7 and self.kept.shared:
                 # A request that was given up may be carried out yet, if nobody wrote before.
-                self._world.engine.after(rng.uniform(0.0, 3.0), self._put_late, book, seen)
+                self._universe.engine.after(rng.uniform(0.0, 3.0), self._put_late, book, seen)
             self._unsure(arbiter)
         elif self.kept.put(book, self._revision):
             self._known, self._revision = book, self.kept.revision
@@ -235,7 +243,7 @@ class Arbitration:
 
     def cut(self, node: str) -> None:
         self._cut.add(node)
-        self._world.engine.after(STALL * self._world.arbiter_rng.random(), self._stalled, node)
+        self._universe.engine.after(STALL * self._rng.random(), self._stalled, node)
 
     def heal(self, node: str = "") -> None:
         self._cut -= {node} if node else set(self._cut)
@@ -245,14 +253,14 @@ class Arbitration:
             self._break(node, "the session does not answer")
 
     def _break(self, node: str, reason: str) -> None:
-        process = self._world.machines[node].process
+        process = self._machines[node].process
         if process is not None:
             process.post(ArbiterLost(reason))
             self._lost(process)
 
     def _lost(self, process: Process) -> None:
         """The session of this life of a node has ended, as `arbiter.serving.handler` sees it."""
-        arbiter, node = self._arbiter, process.machine.name
+        arbiter, node = self._arbiter, process.name
         if arbiter is not None and self._sessions.get(node) is process:
             self._seats.left(node, process.incarnation)
             self._call(self._life, lambda now: arbiter.lost(now, node))
@@ -261,14 +269,15 @@ class Arbitration:
         """The node turns to another arbiter."""
         self._break(node, "it turned to another address")
         self._sessions.pop(node, None)
+        self.nodes.remove(node)
 
     def process_ended(self, process: Process) -> None:
         self._up_at.pop(process, None)
         self._down_at.pop(process, None)
-        self._world.engine.after(self._delay(), self._lost, process)
+        self._universe.engine.after(self._delay(), self._lost, process)
 
     def _delay(self) -> float:
-        conditions, rng = self._world.conditions, self._world.arbiter_rng
+        conditions, rng = self._universe.conditions, self._rng
         low, high = conditions.latency
         delay = low if low == high else rng.uniform(low, high)
         if conditions.tail and rng.random() < conditions.tail:
@@ -276,7 +285,7 @@ class Arbitration:
         return delay
 
     def report(self, process: Process, report: ArbiterReport) -> None:
-        node, engine = process.machine.name, self._world.engine
+        node, engine = process.name, self._universe.engine
         if self._arbiter is None:
             engine.after(0.01, process.post, ArbiterLost("the connection was refused"))
             return
@@ -295,21 +304,21 @@ class Arbitration:
         self, now: float, arbiter: ClusterArbiter, process: Process, report: ArbiterReport
     ) -> list[ArbiterEffect]:
         """As `arbiter.serving.handler`: one life speaks for each node, and another one gets no vote."""
-        node, incarnation = process.machine.name, process.incarnation
+        node, incarnation = process.name, process.incarnation
         member = arbiter.member(node)
-        if self._seats.takes(now, node, incarnation, process.machine.label, report.deadtime, member):
+        if self._seats.takes(now, node, incarnation, process.label, report.deadtime, member):
             if process.alive:
                 self._sessions[node] = process
             arbiter.recall(node, incarnation)
             return arbiter.report(now, node, incarnation, report)
         refusal = ArbiterAnswer(report.sent_us, False, 0, refused="another life speaks for it", store=self.store)
-        self._world.engine.after(self._delay(), process.post, ArbiterAnswered(refusal))
+        self._universe.engine.after(self._delay(), process.post, ArbiterAnswered(refusal))
         return []
 
     def _answer(self, node: str, event: ArbiterAnswered) -> None:
         process = self._sessions.get(node)
-        if process is None or not process.alive or node in self._cut or self._world.arbiter_of(node) is not self:
+        if process is None or not process.alive or node in self._cut or node not in self.nodes:
             return
-        at = max(self._world.engine.now + self._delay(), self._down_at.get(process, 0.0))
+        at = max(self._universe.engine.now + self._delay(), self._down_at.get(process, 0.0))
         self._down_at[process] = at
-        self._world.engine.at(at, process.post, event)
+        self._universe.engine.at(at, process.post, event)

@@ -1,0 +1,1 @@
+"""The simulated arbiters: a third host, or a shared disk."""

@@ -1,0 +1,1 @@
+"""The promises that the simulator checks after every event."""
