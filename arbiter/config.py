@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from arbiter.etcd import config as etcdconfig
-from arbiter.etcd.config import EtcdConfig
+from arbiter.etcd.config import EtcdConfig, read_etcd
 from hamgr.config.addresses import check_address, check_name
 from hamgr.config.model import DEFAULT_ARBITER_PORT, DEFAULT_ARBITER_TLS_PORT, DEFAULT_JOIN_PORT
 from hamgr.config.problems import ConfigError, Problem, describe
@@ -91,7 +90,7 @@ def build(path: Path, tables: dict[str, Any]) -> ArbiterConfig:
         enroll.wrong("addresses", ADDRESSES)
     days = enroll.number("certificate_days", 90, 1, 3650)
     enroll.finish()
-    etcd = etcdconfig.read(root, listen)
+    etcd = read_etcd(root, listen)
     root.finish()
     if root.mistakes.problems:
         raise ConfigError(tuple(root.mistakes.problems))
@@ -137,9 +136,9 @@ def load_all_keys(config: ArbiterConfig) -> dict[str, Keys]:
     keys: dict[str, Keys] = {}
     problems: list[Problem] = []
     if config.etcd is not None:
-        from arbiter.etcd import credentials as etcdfiles
+        from arbiter.etcd import credentials
 
-        problems += etcdfiles.problems(config.etcd, config.path)
+        problems += credentials.problems(config.etcd, config.path)
     for cluster, path in config.key_files.items():
         try:
             keys[cluster] = load_keys(path)

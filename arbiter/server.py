@@ -15,10 +15,11 @@ from pathlib import Path
 
 from arbiter.config import DEFAULT_CONFIG, ArbiterConfig, load_all_keys, load_default
 from arbiter.enrolment.registry import RegistryError, Roll
-from arbiter.registries import has_registry, registry_of
+from arbiter.stores import has_registry, registry_of
 from arbiter.votes.store import StoreError
 from hamgr import __version__
 from hamgr.config.problems import ConfigError
+from hamgr.state.explanations import ExplanationsError
 
 DONE, FAILED, USAGE = 0, 1, 2
 
@@ -155,7 +156,7 @@ def main(argv: list[str] | None = None) -> int:
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     try:
         return _carry_out(load_default(options.config), options)
-    except (ConfigError, StoreError, RegistryError) as error:
+    except (ConfigError, StoreError, RegistryError, ExplanationsError) as error:
         print(f"hamgr-arbiter: {error}", file=sys.stderr)
         return USAGE
 

@@ -32,7 +32,7 @@ class EtcdConfig:
     password_file: Path | None = None
 
 
-def read(root: Table, listen: str) -> EtcdConfig | None:
+def read_etcd(root: Table, listen: str) -> EtcdConfig | None:
     """What `store` and [etcd] say; None with SQLite."""
     store = root.choice("store", "sqlite", ("sqlite", "etcd"))
     if store == "sqlite":

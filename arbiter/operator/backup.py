@@ -14,10 +14,10 @@ from typing import Any
 from arbiter.config import ArbiterConfig
 from arbiter.enrolment.registry import Refused, Registry
 from arbiter.votes.store import SqliteStore
-from hamgr.cli.typed_name import confirms
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.core.tiebreak.records import ENOUGH, put_back
 from hamgr.machine.files import write_private
+from hamgr.machine.typed_name import confirms
 from hamgr.state.store import state_from_json, state_to_json
 
 FORMAT = 1

@@ -16,18 +16,18 @@ from datetime import UTC, datetime
 from arbiter.config import ArbiterConfig, port_of
 from arbiter.enrolment.authority import fingerprint
 from arbiter.enrolment.registry import Refused, Roll
-from arbiter.explanations import forget as forget_explanations
 from arbiter.operator import showing
 from arbiter.operator.showing import clusters_of
-from arbiter.registries import enrolments, votes
 from arbiter.serving.control import NobodyServes, ask
+from arbiter.stores import enrolments, votes
 from arbiter.votes.store import SqliteStore
-from hamgr.cli.typed_name import confirms
 from hamgr.config import durations
 from hamgr.config.addresses import check_address, check_name, check_node_name
 from hamgr.core.tiebreak.records import emptied
 from hamgr.links.stream import target
 from hamgr.links.token import Token, digest, new_secret
+from hamgr.machine.typed_name import confirms
+from hamgr.state import explanations
 
 DONE, FAILED, USAGE = 0, 1, 2
 
@@ -39,7 +39,7 @@ LONGEST_VALID = 7 * 86400.0
 
 
 def carry_out(config: ArbiterConfig, args: argparse.Namespace) -> int:
-    """Raises StoreError, RegistryError."""
+    """Raises StoreError, RegistryError, ExplanationsError."""
     commands: dict[str, Callable[[ArbiterConfig, argparse.Namespace], int]] = {
         "enroll": _enroll,
         "revoke": _revoke,
@@ -192,7 +192,7 @@ def _forget_here(config: ArbiterConfig, cluster: str) -> None:
         with enrolments(config) as registry:
             registry.forget(cluster)
         store.save(cluster, emptied(store.load(cluster)))
-        forget_explanations(config.state_dir, cluster)
+        explanations.forget(config.state_dir, cluster)
     finally:
         store.close()
 

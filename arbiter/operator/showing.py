@@ -14,9 +14,10 @@ from typing import Any
 
 from arbiter.config import ArbiterConfig
 from arbiter.enrolment.registry import Refused, Roll
-from arbiter.explaining import kept, shown, tell
-from arbiter.registries import enrolments, votes
 from arbiter.serving.control import NobodyServes, ask
+from arbiter.stores import enrolments, votes
+from hamgr.state.explanation_text import shown, tell
+from hamgr.state.explanations import kept
 
 DONE = 0
 

@@ -12,7 +12,7 @@ from cryptography import x509
 
 from arbiter.enrolment.authority import is_arbiters, serial_of
 from arbiter.enrolment.registry import Roll
-from hamgr.arbiter_session.stream import CLUSTER
+from hamgr.links.arbiter_names import CLUSTER
 from hamgr.links.codec import RejectReason
 from hamgr.v1 import cluster_pb2 as pb
 

@@ -9,11 +9,11 @@ from collections.abc import Callable
 
 from arbiter.votes.keeper import Keeper
 from arbiter.votes.store import StoreError
-from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Packet
 from hamgr.core.tiebreak.decide import Answer, ArbiterEffect, ClusterArbiter, Explain, VoteBook, WakeAt
 from hamgr.core.tiebreak.decide import Store as StoreEffect
 from hamgr.core.tiebreak.seats import Seats
+from hamgr.links.arbiter_names import ARBITER, LINK
 from hamgr.links.codec import Codec
 from hamgr.links.stream import Outgoing, log_end
 

@@ -17,18 +17,17 @@ import grpc
 
 from arbiter.config import ArbiterConfig, host_of, load_all_keys, port_of
 from arbiter.enrolment.authority import OwnCertificate, own_certificate
-from arbiter.enrolment.join_port import JoinPort
 from arbiter.enrolment.joining import JoinDesk, Terms
 from arbiter.enrolment.registry import Changed, Registry, RegistryError, Roll, Unanswered
-from arbiter.explanations import Explanations
-from arbiter.registries import registry_of
 from arbiter.serving.admission import Door
 from arbiter.serving.control import Control
 from arbiter.serving.handshakes import listen_to_grpc
+from arbiter.serving.join_port import JoinPort
 from arbiter.serving.monitoring import Monitoring
 from arbiter.serving.notify import keep_telling, notify
 from arbiter.serving.refusals import Refusals
 from arbiter.serving.service import ArbiterService
+from arbiter.stores import registry_of
 from arbiter.votes.keeper import SqliteKeeper
 from arbiter.votes.store import SqliteStore, StoreError
 from hamgr.config.problems import ConfigError
@@ -36,6 +35,7 @@ from hamgr.core.tiebreak.records import ENOUGH, emptied
 from hamgr.links.keys import Keys
 from hamgr.links.seal import Key, Method
 from hamgr.links.stream import SERVER_OPTIONS
+from hamgr.state.explanations import Explanations, ExplanationsError
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc
 
 log = logging.getLogger("hamgr-arbiter")
@@ -334,7 +334,7 @@ class Host:
             keeper = self._service.keeper
             await keeper.save(cluster, emptied(await keeper.load(cluster)))
             await self._explanations.forget(cluster)
-        except (RegistryError, StoreError) as error:
+        except (RegistryError, StoreError, ExplanationsError) as error:
             return {"refused": str(error)}
         return {"ended": ended}
 

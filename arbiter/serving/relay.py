@@ -12,7 +12,7 @@ from typing import Any
 import grpc
 
 from arbiter.serving.admission import RELAYED, SOURCE
-from hamgr.arbiter_session.stream import CLUSTER
+from hamgr.links.arbiter_names import CLUSTER
 from hamgr.links.identity import ARBITER_NAME
 from hamgr.links.stream import CHANNEL_OPTIONS
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc

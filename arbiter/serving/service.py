@@ -13,18 +13,18 @@ import grpc
 
 from arbiter.config import Limits
 from arbiter.enrolment.authority import OwnCertificate
-from arbiter.explanations import Explanations
 from arbiter.serving.admission import Door, Guest, TurnedAway, certificate_of, source_of
 from arbiter.serving.handler import ClusterDesk, NodeSession
 from arbiter.serving.rate_limit import Pace
 from arbiter.serving.refusals import Refusals
 from arbiter.votes.keeper import Keeper
-from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterReport
 from hamgr.links.acceptor import ENDS_STREAM
+from hamgr.links.arbiter_names import ARBITER, LINK
 from hamgr.links.codec import Codec, Rejected
 from hamgr.links.counters import Counters
 from hamgr.links.keys import Keys
+from hamgr.state.explanations import Explanations
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc
 from hamgr.v1 import cluster_pb2 as pb
 

@@ -19,9 +19,9 @@ from arbiter.serving.admission import RELAYED, Guest, TurnedAway, certificate_of
 from arbiter.serving.relay import Ended, OutOfReach, Passed, Relay
 from arbiter.serving.service import FIRST_REPORT, ArbiterService
 from arbiter.votes.store import StoreError
-from hamgr.arbiter_session.stream import CLUSTER
 from hamgr.config.model import DEFAULT_ARBITER_TLS_PORT
 from hamgr.links.acceptor import MAX_STRANGERS
+from hamgr.links.arbiter_names import CLUSTER
 from hamgr.v1 import cluster_pb2 as pb
 
 log = logging.getLogger("hamgr-arbiter")

@@ -7,8 +7,8 @@ import logging
 from collections.abc import Callable
 from pathlib import Path
 
-from hamgr.arbiter_session.stream import ARBITER
 from hamgr.core.status import Status
+from hamgr.links.arbiter_names import ARBITER
 from hamgr.links.codec import Codec
 from hamgr.links.keys import KeyFileError, Keys, load_keys
 from hamgr.links.seal import Key

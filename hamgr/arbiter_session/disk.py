@@ -17,7 +17,6 @@ from typing import Any
 
 from google.protobuf.message import DecodeError
 
-from arbiter.explanations import Explanations
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
@@ -38,6 +37,7 @@ from hamgr.core.tiebreak.diskvote import (
 from hamgr.disk import workers
 from hamgr.disk.voteworker import LARGEST
 from hamgr.links.convert import body_in, body_out
+from hamgr.state.explanations import Explanations
 from hamgr.v1 import cluster_pb2 as pb
 
 log = logging.getLogger("hamgr")

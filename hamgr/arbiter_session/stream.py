@@ -13,20 +13,13 @@ import grpc
 from hamgr.arbiter_session.caller import Caller
 from hamgr.config.model import ArbiterConfig, Config
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Packet
+from hamgr.links.arbiter_names import ARBITER, CLUSTER, LINK
 from hamgr.links.codec import Codec, Rejected
 from hamgr.links.counters import Counters
 from hamgr.links.identity import IdentityError
 from hamgr.links.stream import REDIAL, log_end, target
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc
 from hamgr.v1 import cluster_pb2 as pb
-
-LINK = "arbiter"
-ARBITER = "arbiter"
-"""The link's name in the frames, and the arbiter's name as sender and receiver."""
-
-CLUSTER = "hamgr-cluster"
-"""Metadata of a session: whose keys open it. The arbiter must know before it can open the first frame."""
-
 
 PATIENCE = 0.25
 """The part of a deadtime after which an arbiter that does not answer is left for the one at the next address: so two

@@ -6,8 +6,8 @@ import argparse
 import sys
 from contextlib import closing
 
-from hamgr.cli import typed_name
 from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.machine import typed_name
 
 
 def adopt(args: argparse.Namespace) -> int:

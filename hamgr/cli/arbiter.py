@@ -7,8 +7,8 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from hamgr.cli import typed_name
 from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load, socket_path, tell_answer
+from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.core.status import Status
@@ -20,8 +20,8 @@ def arbiter(args: argparse.Namespace) -> int:
 
 def _explain(args: argparse.Namespace) -> int:
     """What this node decided, also while no hamgrd runs here: each node does the arbiter's work for itself."""
-    from arbiter.explaining import kept, tell
-    from arbiter.votes.store import StoreError
+    from hamgr.state.explanation_text import tell
+    from hamgr.state.explanations import ExplanationsError, kept
 
     config = load(config_path(args)).config
     name = config.spec.name
@@ -32,7 +32,7 @@ def _explain(args: argparse.Namespace) -> int:
         return FAILED
     try:
         tell(kept(config.state_dir, name), name, args.json)
-    except StoreError as error:
+    except ExplanationsError as error:
         print(f"hamgr arbiter explain: {error}", file=sys.stderr)
         return FAILED
     return DONE

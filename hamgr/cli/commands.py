@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli import typed_name
+from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.config.source import Loaded, Places

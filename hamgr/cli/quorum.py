@@ -7,8 +7,8 @@ import json
 import sys
 from typing import TYPE_CHECKING
 
-from hamgr.cli import typed_name
 from hamgr.cli.commands import DONE, FAILED, USAGE, socket_path, tell_answer
+from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.core.status import Status

@@ -9,7 +9,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from hamgr.cli.commands import DONE, FAILED, USAGE, socket_path
-from hamgr.cli.typed_name import confirms
+from hamgr.machine.typed_name import confirms
 
 if TYPE_CHECKING:
     from hamgr.v1 import admin_pb2 as pb

@@ -15,8 +15,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli import typed_name
 from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config, GroupConfig, ResourceConfig

@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli import typed_name
 from hamgr.cli.commands import DONE, FAILED, USAGE
 from hamgr.config import known_agents
 from hamgr.config.table import either
 from hamgr.fencing.runner import FenceRunner
+from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config, FenceDeviceConfig

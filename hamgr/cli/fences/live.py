@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from hamgr.admin.convert import event_from_proto, status_from_proto
-from hamgr.cli import typed_name
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
 from hamgr.cli.commands import DONE, FAILED, USAGE
 from hamgr.config.table import either
@@ -25,6 +24,7 @@ from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Kind
 from hamgr.core.events import FenceOutcome
 from hamgr.core.status import Status
+from hamgr.machine import typed_name
 from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ pytest.importorskip("aetcd")
 
 from arbiter.config import load
 from arbiter.enrolment.registry import Changed, RegistryError
-from arbiter.registries import registry_of
 from arbiter.serving.hosting import Host, service_of
+from arbiter.stores import registry_of
 
 pytestmark = NEEDS_ETCD
 Capsys = pytest.CaptureFixture[str]

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-import arbiter.explanations as module
-from arbiter.explaining import shown
-from arbiter.explanations import DATABASE, KEPT, Explanations, read
+import hamgr.state.explanations as module
 from hamgr.core.messages import ArbiterReport
 from hamgr.core.tiebreak.choice import Side
 from hamgr.core.tiebreak.decide import VOTED, Explain, NodeView
+from hamgr.state.explanation_text import shown
+from hamgr.state.explanations import DATABASE, KEPT, Explanations, read
 
 REPORT = ArbiterReport(1, 4, "b", claim=5, alive=("a",), nodes=("a", "b"), health=2)
 VOTE = Explain(

@@ -13,9 +13,9 @@ import pytest
 from arbiter.serving.handler import ClusterDesk, NodeSession
 from arbiter.votes.keeper import SqliteKeeper
 from arbiter.votes.store import SqliteStore, StoreError
-from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.decide import VoteBook
+from hamgr.links.arbiter_names import ARBITER, LINK
 from hamgr.links.codec import Codec
 
 KEYS = {1: b"k" * 32}

@@ -16,9 +16,10 @@ from pathlib import Path
 import grpc
 import pytest
 
-from hamgr.arbiter_session.stream import CLUSTER, ArbiterSession
+from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import ArbiterConfig
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
+from hamgr.links.arbiter_names import CLUSTER
 from hamgr.links.codec import Codec
 from hamgr.links.keyfile import activate_key, add_key, write_key_file
 from hamgr.links.keys import load_keys

@@ -28,8 +28,8 @@ from arbiter.serving.admission import RELAYED
 from arbiter.serving.handshakes import reason_of
 from arbiter.serving.rate_limit import BURST, Pace
 from arbiter.serving.refusals import MOST_REASONS, Refusals
-from hamgr.arbiter_session.stream import ARBITER, LINK
 from hamgr.core.messages import ArbiterReport, Packet
+from hamgr.links.arbiter_names import ARBITER, LINK
 from hamgr.links.codec import Codec
 from hamgr.links.identity import ARBITER_NAME, Identity
 from hamgr.links.issuing import new_secret, private_pem, public_pem

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.explanations import Explanations
 from hamgr.cli.main import main
 from hamgr.core.tiebreak.choice import Side
 from hamgr.core.tiebreak.decide import Explain
 from hamgr.links.keyfile import write_key_file
+from hamgr.state.explanations import Explanations
 
 CONFIG = """
 [cluster]
@@ -76,7 +76,7 @@ def test_who_may_not_read_it_is_told_so(tmp_path: Path, capsys: Capture, monkeyp
     def refused(state_dir: Path, cluster: str) -> None:
         raise PermissionError(13, "Permission denied", str(state_dir))
 
-    monkeypatch.setattr("arbiter.explaining.read", refused)
+    monkeypatch.setattr("hamgr.state.explanations.read", refused)
     assert explained(tmp_path, '[arbiter]\ndisk = "/dev/none"') == 1
     assert capsys.readouterr().err == f"hamgr arbiter explain: {tmp_path}/state: explanations: Permission denied\n"
 

@@ -12,11 +12,12 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.explaining import kept, shown
 from hamgr.arbiter_session.disk import DiskSession
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
 from hamgr.disk.device import Device
 from hamgr.disk.making import make
+from hamgr.state.explanation_text import shown
+from hamgr.state.explanations import kept
 
 NODES = ("a", "b")
 RACES = int(os.environ.get("HAMGR_RACES", "15"))

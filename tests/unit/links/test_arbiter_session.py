@@ -17,10 +17,11 @@ import pytest
 from arbiter.serving.service import ArbiterService
 from arbiter.votes.keeper import SqliteKeeper
 from arbiter.votes.store import SqliteStore
-from hamgr.arbiter_session.stream import ARBITER, CLUSTER, LINK, ArbiterSession, _said
+from hamgr.arbiter_session.stream import ArbiterSession, _said
 from hamgr.config.model import ArbiterConfig
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Packet
 from hamgr.links.acceptor import MAX_STRANGERS
+from hamgr.links.arbiter_names import ARBITER, CLUSTER, LINK
 from hamgr.links.codec import Codec, Rejected, RejectReason
 from hamgr.links.keys import Keys
 from hamgr.links.seal import Key

@@ -17,7 +17,6 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from arbiter.votes.store import StoreError
 from hamgr.core.tiebreak.decide import Explain, NodeView
 from hamgr.machine.files import private_file
 
@@ -49,6 +48,10 @@ create table if not exists explanations (
 ) strict;
 create index if not exists of_cluster on explanations (cluster, number);
 """
+
+
+class ExplanationsError(Exception):
+    """The file can't be read or changed; the text says where and why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +88,7 @@ class Explanations:
             self._writer = asyncio.create_task(self._write(), name="the explanations of all clusters")
 
     async def forget(self, cluster: str) -> None:
-        """Raises StoreError."""
+        """Raises ExplanationsError."""
         self._waiting = [said for said in self._waiting if said[0] != cluster]
         await asyncio.get_running_loop().run_in_executor(self._disk, forget, self._where.parent, cluster)
 
@@ -138,6 +141,16 @@ def _open(where: Path) -> sqlite3.Connection:
     return db
 
 
+def kept(state_dir: Path, cluster: str) -> list[Explanation]:
+    """The oldest decision first. Raises ExplanationsError."""
+    try:
+        return read(state_dir, cluster)
+    except sqlite3.Error as error:
+        raise ExplanationsError(f"{state_dir}: explanations: {error}") from error
+    except OSError as error:
+        raise ExplanationsError(f"{state_dir}: explanations: {error.strerror}") from error
+
+
 def read(state_dir: Path, cluster: str) -> list[Explanation]:
     """Those that are kept of the cluster, the oldest first; also while the server runs. Raises sqlite3.Error."""
     where = state_dir / DATABASE
@@ -154,7 +167,7 @@ def read(state_dir: Path, cluster: str) -> list[Explanation]:
 
 
 def forget(state_dir: Path, cluster: str) -> None:
-    """Raises StoreError."""
+    """Raises ExplanationsError."""
     where = state_dir / DATABASE
     if not where.exists():
         return
@@ -163,7 +176,7 @@ def forget(state_dir: Path, cluster: str) -> None:
         with db:
             db.execute("delete from explanations where cluster = ?", (cluster,))
     except sqlite3.Error as error:
-        raise StoreError(f"{where}: {error}") from error
+        raise ExplanationsError(f"{where}: {error}") from error
     finally:
         db.close()
 

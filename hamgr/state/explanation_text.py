@@ -3,23 +3,10 @@
 from __future__ import annotations
 
 import json
-import sqlite3
 import time
 from dataclasses import asdict
-from pathlib import Path
 
-from arbiter.explanations import Explanation, read
-from arbiter.votes.store import StoreError
-
-
-def kept(state_dir: Path, cluster: str) -> list[Explanation]:
-    """The oldest decision first. Raises StoreError."""
-    try:
-        return read(state_dir, cluster)
-    except sqlite3.Error as error:
-        raise StoreError(f"{state_dir}: explanations: {error}") from error
-    except OSError as error:
-        raise StoreError(f"{state_dir}: explanations: {error.strerror}") from error
+from hamgr.state.explanations import Explanation
 
 
 def tell(found: list[Explanation], cluster: str, as_json: bool) -> None:
