@@ -31,8 +31,16 @@ def why(coordinator: Coordinator, group: GroupSpec) -> tuple[str, ...]:
         return ("enabled = false in the configuration",)
     if not target:
         return coordinator.waits.get(group.name, ())
+    # Without a quorum nothing is decided, so the last decision may name members that are lost by now.
+    if target not in coordinator.members:
+        return (f"it was to run on {target}, which is not in the view now",)
     others = [node for node in candidates_of(coordinator.spec, group) if node != target]
-    hindered = {node: coordinator.placing.hindrance(group, node) for node in others}
+    hindered = {
+        node: coordinator.placing.hindrance(group, node)
+        if node in coordinator.members
+        else hindrance(group, node, None, {})
+        for node in others
+    }
     able = [node for node in others if not hindered[node]]
     health = {node: _health(coordinator, node) for node in (target, *able)}
     found = [f"{target}: {_for(coordinator, group, target, able, health)}"]
