@@ -39,8 +39,9 @@ from streams import Stream, call  # noqa: E402
 
 from arbiter.enrolment.authority import certify, key_print, serial_of  # noqa: E402
 from arbiter.enrolment.registry import Registry  # noqa: E402
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp, Standing  # noqa: E402
 from hamgr.core.electorate import Electorate, Electorates  # noqa: E402
-from hamgr.core.messages import ArbiterReport, ClusterState, Packet, RosterEntry, Stamp, Standing  # noqa: E402
+from hamgr.core.messages import ArbiterReport, Packet  # noqa: E402
 from hamgr.links.arbiter_names import ARBITER, CLUSTER, LINK  # noqa: E402
 from hamgr.links.codec import Codec  # noqa: E402
 from hamgr.links.identity import ARBITER_NAME  # noqa: E402

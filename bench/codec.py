@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 
 from hamgr.core import messages as core
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp, Standing
 from hamgr.links.codec import Codec
 
 ROUNDS = 5
@@ -13,14 +14,14 @@ FRAMES = 4000
 KEYS = {1: bytes(32)}
 
 
-def state(nodes: int) -> core.ClusterState:
-    roster = tuple(core.RosterEntry(f"node{n}", 1 << 32 | n, core.Standing.MEMBER) for n in range(nodes))
-    return core.ClusterState(core.Stamp(12, 3), "node0", roster, (("web", "node1"),))
+def state(nodes: int) -> ClusterState:
+    roster = tuple(RosterEntry(f"node{n}", 1 << 32 | n, Standing.MEMBER) for n in range(nodes))
+    return ClusterState(Stamp(12, 3), "node0", roster, (("web", "node1"),))
 
 
 def heartbeat(nodes: int) -> core.Heartbeat:
     echoes = tuple(core.Echo(f"node{n}", 1 << 32 | n, 123_456_789_012) for n in range(nodes - 1))
-    return core.Heartbeat(123_456_789_012, 12, "node0", core.Stamp(12, 3), True, 10, False, echoes)
+    return core.Heartbeat(123_456_789_012, 12, "node0", Stamp(12, 3), True, 10, False, echoes)
 
 
 def best(work: Callable[[], object]) -> float:

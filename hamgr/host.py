@@ -440,7 +440,7 @@ class Host:
 
     def active(self, group: str) -> bool:
         """May anything of the group be running here that hamgr started?"""
-        return not self.node.member.groups[group].may_change
+        return not self.node.own_groups.groups[group].may_change
 
     def status(self) -> Status:
         found = self.node.status(self._clock())

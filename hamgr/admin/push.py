@@ -1,7 +1,8 @@
 """What `hamgr config push` asks: a configuration goes to every node, each checks it, and all switch to it or none.
 
-This handler carries the text and judges it; that all switch or none is the core's part (`hamgr.core.pushing`). Who was
-not there is brought the text later (`hamgr.core.catchup`), and takes it without a judgement of what changes.
+This handler carries the text and judges it; that all switch or none is the core's part (`hamgr.core.requests.pushing`).
+Who was not there is brought the text later (`hamgr.core.votes.catchup`), and takes it without a judgement of what
+changes.
 """
 
 from __future__ import annotations

@@ -17,7 +17,8 @@ from typing import Any
 
 from google.protobuf.message import DecodeError
 
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
 from hamgr.core.tiebreak.diskvote import (

@@ -143,7 +143,7 @@ def _facts(move: pb.Move) -> dict[str, object]:
 
 
 def _show(plan: pb.RebalancePlan, as_json: bool) -> None:
-    from hamgr.core.balance import Move
+    from hamgr.core.placing.balance import Move
 
     if as_json:
         moves = list(map(_facts, plan.moves))

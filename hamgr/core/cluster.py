@@ -86,7 +86,7 @@ class Timing:
 @dataclass(frozen=True, slots=True)
 class NodeSpec:
     """A configured node. fence_levels: how many fence levels it has (0: it can't be fenced). votes: 0 has no say.
-    capacity: how much it has of what groups need (`hamgr.core.capacity`).
+    capacity: how much it has of what groups need (`hamgr.core.placing.capacity`).
 
     watchdog_timeout: seconds after which its hardware watchdog resets it when not fed; None without one. Where it is
     set, nothing may be started before the watchdog is fed (`GuardChanged`): a reset that never comes is relied on.

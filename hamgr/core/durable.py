@@ -8,6 +8,7 @@ from __future__ import annotations
 import dataclasses
 from dataclasses import dataclass
 
+from hamgr.core.cluster_state import ClusterState, ConfigStamp
 from hamgr.core.effects import (
     AppliedRecord,
     FenceRecord,
@@ -20,8 +21,7 @@ from hamgr.core.effects import (
     TrialRecord,
     VoteRecord,
 )
-from hamgr.core.election import UNKNOWN_VOTE
-from hamgr.core.messages import ClusterState, ConfigStamp
+from hamgr.core.votes.election import UNKNOWN_VOTE
 
 STAGED = 8
 """Configurations that are kept to be switched to; of more, the newest, and what is proposed or committed."""

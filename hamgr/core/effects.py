@@ -12,7 +12,8 @@ import enum
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from hamgr.core.messages import ArbiterReport, Body, ClusterState, PastFence
+from hamgr.core.cluster_state import ClusterState
+from hamgr.core.messages import ArbiterReport, Body, PastFence
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 Any two quorums of one electorate share a voter. While the voters are being changed, a quorum is what is one of the old
 electorate and leaves none of the coming one outside: so a quorum of before and one of after never miss each other
-(`hamgr.core.voters`).
+(`hamgr.core.votes.voters`).
 """
 
 from __future__ import annotations

@@ -3,46 +3,38 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 
-from hamgr.core.agenda import Agenda
 from hamgr.core.effects import Exit, Kind
-from hamgr.core.election import Election
-from hamgr.core.leadership import Leadership
-from hamgr.core.member import Member
-from hamgr.core.membership import Membership, Peer
+from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.disk import Disk
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.own_groups import OwnGroups
+from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Farewell, FarewellAck
-from hamgr.core.outbox import Outbox
-from hamgr.core.records import Records
-from hamgr.core.support import Support
-from hamgr.core.this_node import ThisNode
+from hamgr.core.peers.membership import Membership, Peer
+from hamgr.core.votes.election import Election
+from hamgr.core.votes.leadership import Leadership
+from hamgr.core.votes.support import Support
 
 
+@dataclass(eq=False, repr=False)
 class Leaving:
     """began: an operator wants this node to leave. until: when it goes although somebody did not acknowledge; None
     before it said farewell. restart: the daemon starts anew after it. heard: node -> the life that said farewell to
     us, and the groups of which it said nothing."""
 
-    def __init__(
-        self,
-        me: ThisNode,
-        outbox: Outbox,
-        agenda: Agenda,
-        records: Records,
-        election: Election,
-        member: Member,
-        membership: Membership,
-        leadership: Leadership,
-        support: Support,
-    ) -> None:
-        self._me = me
-        self._outbox = outbox
-        self._agenda = agenda
-        self._records = records
-        self._election = election
-        self._member = member
-        self._membership = membership
-        self._leadership = leadership
-        self._support = support
+    _me: ThisNode
+    _outbox: Outbox
+    _agenda: Agenda
+    _disk: Disk
+    _election: Election
+    _own_groups: OwnGroups
+    _membership: Membership
+    _leadership: Leadership
+    _support: Support
+
+    def __post_init__(self) -> None:
         self.began = False
         self.restart = False
         self.until: float | None = None
@@ -61,7 +53,7 @@ class Leaving:
         """Give up what runs, then say farewell, then go. How this life ended, "" if it goes on.
 
         beat: sends heartbeats."""
-        if self._records.state.maintenance and self.until is None:
+        if self._disk.state.maintenance and self.until is None:
             if not self._may_disarm():
                 return ""
             if self.restart:
@@ -75,13 +67,13 @@ class Leaving:
                 self._outbox.at_once(Exit("left cleanly", self.restart))
                 return "left"
             return ""
-        if not self._election.following and not self._member.all_stopped:
-            self._member.give_up(now, f"{self._me.name} leaves", self._outbox.prompt)
-        if not self._member.ours_stopped or not self._member.probed or self._groups_on_their_way():
+        if not self._election.following and not self._own_groups.all_stopped:
+            self._own_groups.give_up(now, f"{self._me.name} leaves", self._outbox.prompt)
+        if not self._own_groups.ours_stopped or not self._own_groups.probed or self._groups_on_their_way():
             return ""
         self.until = now + self._me.spec.timing.deadtime
         for name in self._membership.alive():
-            self._outbox.send(name, Farewell(self._member.untold))
+            self._outbox.send(name, Farewell(self._own_groups.untold))
         if self._leadership.coordinator is not None:
             self._leadership.lose(now)
         return ""
@@ -89,7 +81,7 @@ class Leaving:
     def _may_disarm(self) -> bool:
         """The end of this daemon disarms its watchdog. While groups run here, whoever is coordinator later must know of
         the maintenance, so as not to count on it."""
-        if not self._me.watched or self._member.all_stopped or self._support.known_to_quorum():
+        if not self._me.watched or self._own_groups.all_stopped or self._support.known_to_quorum():
             return True
         if not self._told:
             self._told = True
@@ -109,7 +101,7 @@ class Leaving:
         return any(
             target not in ("", self._me.name) and coordinator.owner(group) != target
             for group, target in coordinator.targets.items()
-            if group not in coordinator.shots.stuck
+            if group not in coordinator.fence_limit.stuck
         )
 
     def repeat(self) -> None:
@@ -117,7 +109,7 @@ class Leaving:
         if self.until is not None:
             for name in self._membership.alive():
                 if name not in self._acknowledged:
-                    self._outbox.send(name, Farewell(self._member.untold))
+                    self._outbox.send(name, Farewell(self._own_groups.untold))
 
     def acknowledged(self, name: str) -> None:
         self._acknowledged.add(name)

@@ -2,114 +2,17 @@
 
 `hamgr.links.codec` turns a `Packet` into authenticated bytes and back; the simulator passes it as it is.
 Every message is idempotent: the sender repeats it each keepalive until the receiver's state shows its effect.
+This is one list, as `proto/hamgr/v1/cluster.proto` is, so that a reader can hold the two side by side.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import Enum
 from typing import TypeAlias
 
 from hamgr.core.cluster import GroupState
-from hamgr.core.electorate import Electorate, Electorates
-
-
-class Standing(Enum):
-    """What the coordinators have recorded of a node's incarnation in the replicated cluster state."""
-
-    UNKNOWN = "unknown"
-    MEMBER = "member"
-    LEFT = "left"
-    FENCED = "fenced"
-    ACKNOWLEDGED = "acknowledged"
-
-
-@dataclass(frozen=True, slots=True, order=True)
-class Stamp:
-    """The age of a cluster state: later epochs, then later views, are newer."""
-
-    epoch: int = 0
-    view: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class RosterEntry:
-    """One node in the cluster state: its last admitted incarnation (0: none known) and how that one stands."""
-
-    node: str
-    incarnation: int = 0
-    standing: Standing = Standing.UNKNOWN
-    reset_ms: int = 0
-    """While it is a member: what its heartbeats said under this name; 0 while nobody may count on its watchdog."""
-    machine: int = 0
-    """While it is a member: on which machine, as its heartbeats say; 0: unknown."""
-    untold: tuple[str, ...] = ()
-    """When it has left: the groups of which its farewell says nothing."""
-
-
-@dataclass(frozen=True, slots=True)
-class ConfigStamp:
-    """A configuration that was pushed. version: grows by one with each; 0: there is none. digest: of its text. added:
-    the node that it adds, "" for none; removed: the one that it removes."""
-
-    version: int = 0
-    digest: str = ""
-    added: str = ""
-    removed: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class Shot:
-    """A confirmed fencing of this node within the last hour (`hamgr.core.shots`). age: seconds, when the state was
-    stamped. groups: those for which it was done, since they could not be stopped there."""
-
-    node: str
-    age: int
-    groups: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class Failure:
-    """A group failed on a node (`hamgr.core.failures`). at: seconds since 1970, by the clock of that node; 0 if it
-    did not know. text: what its service said."""
-
-    group: str
-    node: str
-    at: float
-    text: str
-
-
-@dataclass(frozen=True, slots=True)
-class ClusterState:
-    """What every voter keeps on disk of the last view it accepted.
-
-    A coordinator gives no start order to a member before a quorum has stored a state that names it; so whoever
-    is elected later, by any quorum, learns of every node that could run something.
-    """
-
-    stamp: Stamp = Stamp()
-    coordinator: str = ""
-    roster: tuple[RosterEntry, ...] = ()
-    pins: tuple[tuple[str, str], ...] = ()
-    """(group, node): an operator asked for this group to run there (takeover), until that node leaves."""
-    maintenance: bool = False
-    """Nothing is started, stopped or fenced, until an operator ends it."""
-    config: ConfigStamp = ConfigStamp()
-    """The last configuration that was committed (`hamgr.core.pushing`): every node is to run it."""
-    proposed: ConfigStamp = ConfigStamp()
-    pushing: bool = False
-    """The maintenance was begun by a push, and ends with it: not everybody may run the same configuration."""
-    shots: tuple[Shot, ...] = ()
-    owners: tuple[tuple[str, str], ...] = ()
-    """(group, node): where a group that a human moves was let run last."""
-    electorates: Electorates = Electorates()
-    """Who votes (`hamgr.core.voters`); in a two_node cluster nobody is written down."""
-    arbiter: str = ""
-    """The store whose votes are the arbiter's (`hamgr.core.accepting`); "" until one voted."""
-    next_arbiter: str = ""
-    """The store that takes its place; while there is one, no arbiter's vote counts."""
-    failures: tuple[Failure, ...] = ()
-    """The last one of each group on each node, until an operator forgets them."""
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Stamp
+from hamgr.core.electorate import Electorate
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,18 +9,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Collection
 
-from hamgr.core.accepting import Accepting
-from hamgr.core.agenda import Agenda
-from hamgr.core.answers import Answers
-from hamgr.core.arbitration import Arbitration
-from hamgr.core.batching import Rounds
-from hamgr.core.beats import Beats
-from hamgr.core.catchup import CatchUp
 from hamgr.core.cluster import ClusterSpec
-from hamgr.core.condition import Condition
-from hamgr.core.coordinator import Coordinator
-from hamgr.core.delivery import Delivery
-from hamgr.core.doubles import Doubles
+from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
     Effect,
@@ -37,7 +27,6 @@ from hamgr.core.effects import (
     VoteRecord,
     WakeAt,
 )
-from hamgr.core.election import UNKNOWN_VOTE, Election
 from hamgr.core.events import (
     ArbiterAnswered,
     ArbiterLost,
@@ -59,18 +48,19 @@ from hamgr.core.events import (
     ShutOut,
     Tick,
 )
-from hamgr.core.foresight import without_reserve
-from hamgr.core.handovers import Handovers
-from hamgr.core.leadership import Leadership
-from hamgr.core.learning import Learning
-from hamgr.core.leases import Leases
+from hamgr.core.fence_runs import FenceRuns
+from hamgr.core.heartbeats import Heartbeats
 from hamgr.core.leaving import Leaving
-from hamgr.core.maintenance import Maintenance
-from hamgr.core.member import Member
-from hamgr.core.membership import Membership, Peer
-from hamgr.core.mesh import Mesh
+from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.answers import Answers
+from hamgr.core.local.batching import Rounds
+from hamgr.core.local.condition import Condition
+from hamgr.core.local.disk import Disk
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.own_groups import OwnGroups
+from hamgr.core.local.staged_configs import StagedConfigs
+from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import (
-    ClusterState,
     Farewell,
     FarewellAck,
     Forward,
@@ -83,28 +73,37 @@ from hamgr.core.messages import (
     Report,
     Resync,
     RetransmitRequest,
-    Standing,
     ViewUpdate,
     VoteReply,
     VoteRequest,
 )
-from hamgr.core.moves import Moves
-from hamgr.core.outbox import Outbox
-from hamgr.core.override import Override
-from hamgr.core.pushing import Pushing
-from hamgr.core.quorum import FOREVER
-from hamgr.core.records import Records
-from hamgr.core.requests import Requests
-from hamgr.core.shooting import Shooting
-from hamgr.core.staged import StagedConfigs
+from hamgr.core.peers.delivery import Delivery
+from hamgr.core.peers.membership import Membership, Peer
+from hamgr.core.peers.mesh import Mesh
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.forecast import without_reserve
+from hamgr.core.replication import Replication
+from hamgr.core.requests.arbiter_change import ArbiterChange
+from hamgr.core.requests.handovers import Handovers
+from hamgr.core.requests.maintenance import Maintenance
+from hamgr.core.requests.moves import Moves
+from hamgr.core.requests.override import Override
+from hamgr.core.requests.pushing import Pushing
+from hamgr.core.requests.routing import Requests
 from hamgr.core.status import Balance, Status
-from hamgr.core.support import Support
-from hamgr.core.telling import status_of
-from hamgr.core.this_node import ThisNode
+from hamgr.core.status_report import status_of
 from hamgr.core.undo import Memory
-from hamgr.core.view import View
-from hamgr.core.voters import Voters
-from hamgr.core.voting import Voting
+from hamgr.core.votes.arbitration import Arbitration
+from hamgr.core.votes.catchup import CatchUp
+from hamgr.core.votes.doubles import Doubles
+from hamgr.core.votes.election import UNKNOWN_VOTE, Election
+from hamgr.core.votes.leadership import Leadership
+from hamgr.core.votes.learning import Learning
+from hamgr.core.votes.leases import Leases
+from hamgr.core.votes.quorum import FOREVER
+from hamgr.core.votes.support import Support
+from hamgr.core.votes.voters import Voters
+from hamgr.core.votes.voting import Voting
 
 MAX_ROUNDS = 16
 """How often one step may go round its own consequences before that counts as a fault of this program."""
@@ -140,56 +139,60 @@ class Node:
         self.mesh = mesh = Mesh(name, spec.names, spec.timing)
         self.delivery = delivery = Delivery(spec.timing.keepalive)
         self.outbox = outbox = Outbox(membership.peers, delivery, now)
-        self.records = records = Records(me, outbox, agenda, _trusted(spec, durable.state))
-        self.condition = condition = Condition(me, outbox, agenda, records, durable.standby)
-        self.election = election = Election(me, *_voted(durable), durable.initialised, records.state)
-        self.member = member = Member(name, spec.groups, begun)
-        member.hands_off = records.state.maintenance
-        self.leadership = leadership = Leadership(outbox, agenda, election, member)
-        self.staged = staged = StagedConfigs(me, agenda, records, member, durable)
-        self.catchup = catchup = CatchUp(me, outbox, records, election, membership, leadership, staged)
+        self.disk = disk = Disk(me, outbox, agenda, _trusted(spec, durable.state))
+        self.condition = condition = Condition(me, outbox, agenda, disk, durable.standby)
+        self.election = election = Election(me, *_voted(durable), durable.initialised, disk.state)
+        self.own_groups = own_groups = OwnGroups(name, spec.groups, begun)
+        own_groups.hands_off = disk.state.maintenance
+        self.leadership = leadership = Leadership(outbox, agenda, election, own_groups)
+        self.staged = staged = StagedConfigs(me, agenda, disk, own_groups, durable)
+        self.catchup = catchup = CatchUp(me, outbox, disk, election, membership, leadership, staged)
         self.arbitration = arbitration = Arbitration(
-            me, outbox, agenda, records, condition, election, member, leadership, staged, catchup, membership
+            me, outbox, agenda, disk, condition, election, own_groups, leadership, staged, catchup, membership
         )
         self.support = support = Support(
-            me, outbox, records, election, leadership, membership, arbitration, catchup, staged
+            me, outbox, disk, election, leadership, membership, arbitration, catchup, staged
         )
-        self.doubles = doubles = Doubles(me, outbox, agenda, records, membership, leadership, durable.state)
-        self.leaving = leaving = Leaving(me, outbox, agenda, records, election, member, membership, leadership, support)
+        self.doubles = doubles = Doubles(me, outbox, agenda, disk, membership, leadership, durable.state)
+        self.leaving = leaving = Leaving(
+            me, outbox, agenda, disk, election, own_groups, membership, leadership, support
+        )
         self.leases = leases = Leases(
-            me, outbox, records, election, member, membership, leadership, arbitration, support, leaving, now
+            me, outbox, disk, election, own_groups, membership, leadership, arbitration, support, leaving
         )
-        self.beats = Beats(
-            me, outbox, agenda, records, election, member, membership, mesh, delivery, leadership, staged, arbitration,
+        self.heartbeats = Heartbeats(
+            me, outbox, agenda, disk, election, own_groups, membership, mesh, delivery, leadership, staged, arbitration,
             doubles, leaving, leases,
         )  # fmt: skip
         self.voting = voting = Voting(
-            me, outbox, agenda, records, election, member, membership, mesh, leadership, catchup, arbitration, support,
+            me, outbox, agenda, disk, election, own_groups, membership, mesh, leadership, catchup, arbitration, support,
             doubles, leaving, leases,
         )  # fmt: skip
-        self.learning = Learning(me, outbox, agenda, records, election, membership, catchup, arbitration, now)
-        self.view = view = View(me, outbox, records, catchup, leases)
+        self.learning = Learning(me, outbox, agenda, disk, election, membership, catchup, arbitration)
+        self.replication = replication = Replication(me, outbox, disk, catchup, leases)
         self.answers = answers = Answers(me, outbox, membership)
-        self.shooting = shooting = Shooting(
-            me, outbox, agenda, records, election, membership, leadership, answers, view, now
+        self.fence_runs = fence_runs = FenceRuns(
+            me, outbox, agenda, disk, election, membership, leadership, answers, replication
         )
         self.override = override = Override(
-            me, outbox, records, election, membership, leadership, catchup, arbitration, support, doubles, leaving,
-            leases, voting, shooting,
+            me, outbox, disk, election, membership, leadership, catchup, arbitration, support, doubles, leaving,
+            leases, voting, fence_runs,
         )  # fmt: skip
         self.moves = moves = Moves(me, agenda, election, leadership, answers)
         self.handovers = handovers = Handovers(me, outbox, condition, leadership, answers, moves)
         self.maintenance = maintenance = Maintenance(
-            me, outbox, agenda, records, election, membership, leadership, answers
+            me, outbox, agenda, disk, election, membership, leadership, answers
         )
-        self.accepting = accepting = Accepting(me, outbox, agenda, leadership, arbitration, support, answers)
+        self.arbiter_change = arbiter_change = ArbiterChange(
+            me, outbox, agenda, leadership, arbitration, support, answers
+        )
         self.pushing = pushing = Pushing(
-            me, outbox, agenda, records, membership, leadership, staged, support, leaving, answers, maintenance
+            me, outbox, agenda, disk, membership, leadership, staged, support, leaving, answers, maintenance
         )
         self.voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing)
         self.requests = Requests(
-            me, outbox, agenda, condition, election, member, membership, leadership, support, doubles, leaving,
-            override, shooting, answers, handovers, maintenance, pushing, accepting,
+            me, outbox, agenda, condition, election, own_groups, membership, leadership, support, doubles, leaving,
+            override, fence_runs, answers, handovers, maintenance, pushing, arbiter_change,
         )  # fmt: skip
         self.failback_closed: frozenset[str] = frozenset()
         self.condemned = ""
@@ -247,12 +250,12 @@ class Node:
             case ArbiterLost(reason):
                 self.arbitration.lost(now, reason)
             case FenceFinished():
-                self.shooting.finished(now, event)
+                self.fence_runs.finished(now, event)
             case ResourceReported(group, state, detail, at):
-                self.member.epoch_at = at - now if at else self.member.epoch_at
-                self.member.reported(now, group, state, detail, self.outbox.prompt)
+                self.own_groups.epoch_at = at - now if at else self.own_groups.epoch_at
+                self.own_groups.reported(now, group, state, detail, self.outbox.prompt)
             case ResourceUnasked(group, reason):
-                self.member.unasked(now, self.leases.until, group, reason, self.outbox.prompt)
+                self.own_groups.unasked(now, self.leases.until, group, reason, self.outbox.prompt)
             case OperatorAsked():
                 self.requests.asked(now, event)
             case Paused(duration):
@@ -260,11 +263,11 @@ class Node:
             case LinkChanged(link, up, reason):
                 kind, what = (Kind.LINK_UP, "works") if up else (Kind.LINK_DOWN, "is down")
                 self.outbox.tell(kind, f"own link {link} {what}: {reason}", self.name, link=link)
-                self.beats.changes(now, self.membership.link_changed(link, up, reason))
+                self.heartbeats.changes(now, self.membership.link_changed(link, up, reason))
             case HealthChanged(score, detail, hindrance):
                 self.condition.health_changed(score, detail, hindrance)
             case GroupUnready(group, reason, soon):
-                self.member.unready(group, reason, soon)
+                self.own_groups.unready(group, reason, soon)
             case GuardChanged(reason):
                 self.leases.guard_changed(reason)
                 self.agenda.report_soon()
@@ -283,7 +286,7 @@ class Node:
                 self._unwritten(now, serial, reason)
         self._settle(now, event)
         self._ask_again(now)
-        self.records.note_barriers()
+        self.disk.note_barriers()
         self.delivery.end_of_step(self.outbox.ordered)
         return self.outbox.effects()
 
@@ -297,7 +300,7 @@ class Node:
                 f" {fence.node} counts as not fenced",
                 fence.node,
             )
-        self.member.new_epoch(self.outbox.prompt)
+        self.own_groups.new_epoch(self.outbox.prompt)
 
     # -- packets ------------------------------------------------------------------------------------------------
 
@@ -314,7 +317,7 @@ class Node:
             return
         body = packet.body
         if isinstance(body, Heartbeat):
-            self.beats.heard(now, link, peer, packet.incarnation, body)
+            self.heartbeats.heard(now, link, peer, packet.incarnation, body)
             if packet.number and packet.to_incarnation == self.incarnation and packet.incarnation == peer.incarnation:
                 self.delivery.heard_of(now, peer.name, peer.incarnation, packet.number)
             return
@@ -373,26 +376,26 @@ class Node:
     # -- records ------------------------------------------------------------------------------------------------
 
     def _written(self, now: float, serial: int) -> None:
-        match self.records.written(now, serial):
+        match self.disk.written(now, serial):
             case TrialRecord():
-                if self.records.tried(now):
+                if self.disk.tried(now):
                     self.condition.write()  # it may have changed meanwhile
             case VoteRecord(epoch, candidate):
                 claim = self.election.claim
                 if claim is not None and claim.epoch == epoch and candidate == self.name:
                     claim.own = True
             case StateRecord():
-                self.member.leave_alone(self.records.state.maintenance, self.outbox.prompt)
+                self.own_groups.leave_alone(self.disk.state.maintenance, self.outbox.prompt)
                 self.agenda.beat_soon()
             case InitialisedRecord():
                 self.learning.written(now, serial)
 
     def _unwritten(self, now: float, serial: int, reason: str) -> None:
         """The disk fails: this node neither votes nor leads."""
-        for dropped in self.records.failed(now, serial, reason):
+        for dropped in self.disk.failed(now, serial, reason):
             self.delivery.unwritten(dropped.serial)
             if isinstance(dropped.record, FenceRecord):
-                self.shooting.unwritten(now, dropped.record, reason)
+                self.fence_runs.unwritten(now, dropped.record, reason)
             self.learning.unwritten(dropped.serial)
             for answer in dropped.answers:
                 self.answers.unwritten(answer, reason)
@@ -404,7 +407,7 @@ class Node:
 
     def _view_update(self, peer: Peer, state: ClusterState) -> None:
         if peer.name == self.election.following and state.stamp.epoch == self.election.epoch:
-            self.records.store(state)
+            self.disk.store(state)
             # It may have come before we were a member for the coordinator, and nothing was made of it.
             self.agenda.report_soon()
 
@@ -413,8 +416,8 @@ class Node:
             return
         if order.number > self.leadership.last_order[1]:
             self.leadership.last_order = (order.epoch, order.number)
-            self.member.may_start = self.leases.may_start(now)
-            self.member.order(now, order.run, order.keep, self.outbox.prompt)
+            self.own_groups.may_start = self.leases.may_start(now)
+            self.own_groups.order(now, order.run, order.keep, self.outbox.prompt)
         self.agenda.report_soon()
 
     def _report(self, sender: str, incarnation: int, report: Report) -> None:
@@ -424,27 +427,27 @@ class Node:
     def may_mend(self, now: float, group: str) -> bool:
         """Whether what is missing of a running group may be put back at `now` without a new order: it runs here by one,
         the lease holds, and nobody works on the cluster."""
-        return not self.condemned and self.leases.may_start(now) and self.member.may_mend(group)
+        return not self.condemned and self.leases.may_start(now) and self.own_groups.may_mend(group)
 
     def _own_report(self) -> Report:
         unfit = self.leases.unfit or ("it is leaving" if self.leaving.began else "")
         return Report(
             self.election.epoch,
             self.leadership.last_order[1],
-            self.member.probed,
-            self.member.reports(),
+            self.own_groups.probed,
+            self.own_groups.reports(),
             self.condition.standby,
             unfit,
             self.condition.health,
         )
 
     def _must_report(self, now: float) -> bool:
-        return (self.member.changed or self.agenda.reports) and self._reports.may_begin(now)
+        return (self.own_groups.changed or self.agenda.reports) and self._reports.may_begin(now)
 
     def _send_report(self) -> None:
         self._reports.begun(self.outbox.now)
         self.agenda.reports = False
-        self.member.changed = False
+        self.own_groups.changed = False
         if self.coordinator is not None:
             self._report(self.name, self.incarnation, self._own_report())
         elif self.election.following:
@@ -461,7 +464,7 @@ class Node:
     # -- the end of each step -----------------------------------------------------------------------------------
 
     def _settle(self, now: float, event: Event) -> None:
-        self.beats.changes(now, self.membership.expire(now))
+        self.heartbeats.changes(now, self.membership.expire(now))
         if self.arbitration.connected and now - self.arbitration.answered_at >= self.spec.timing.deadtime:
             self.arbitration.lost(now, f"no answer for {self.spec.timing.deadtime:g} s")
         beat_due = now >= self._next_beat
@@ -475,8 +478,8 @@ class Node:
         for _round in range(MAX_ROUNDS):
             self.override.settle(now)
             self.leases.renew(now)
-            self.member.may_start = self.leases.may_start(now)
-            self.member.expire(now, self.outbox.prompt)
+            self.own_groups.may_start = self.leases.may_start(now)
+            self.own_groups.expire(now, self.outbox.prompt)
             self.leases.without_quorum(now)
             self.voting.elect(now)
             if self._must_report(now):
@@ -488,14 +491,14 @@ class Node:
         self.staged.note()
         self.arbitration.confirm(now, self.support.stored_by_nodes)
         if self.leaving.began:
-            self.condemned = self.leaving.go_on(now, self.beats.send)
+            self.condemned = self.leaving.go_on(now, self.heartbeats.send)
         self._feed(now, beat_due)
         self._stop_failures(now)
-        if self.spec.two_node and self.member.load != self.beats.said_load:
+        if self.spec.two_node and self.own_groups.load != self.heartbeats.said_load:
             self.agenda.beat_soon()
         if (self.agenda.beats or beat_due) and not self.condemned:
-            self.beats.send(now)
-        self.shooting.write_results()
+            self.heartbeats.send(now)
+        self.fence_runs.write_results()
         self._wake_up(now, event)
 
     def _pulse(self, now: float) -> None:
@@ -521,13 +524,13 @@ class Node:
                     self.outbox.send(peer.name, ViewUpdate(coordinator.state))
             for name in coordinator.members:
                 coordinator.resend(name, self._send_order)
-            coordinator.tidings.waits(coordinator.waits, self.outbox.prompt)
+            coordinator.alarms.waits(coordinator.waits, self.outbox.prompt)
             self.agenda.decide_anew()
-        self.records.try_again(now)
+        self.disk.try_again(now)
         self.override.note_known()
         self.doubles.pulse(now)
         self.requests.pulse(now)
-        self.accepting.pulse(now)
+        self.arbiter_change.pulse(now)
         self.pushing.pulse()
         self.catchup.pulse(now)
 
@@ -556,12 +559,12 @@ class Node:
         coordinator = self.coordinator
         if coordinator is None:
             return False
-        due = now >= self._decisions.due or any(now >= due for due in coordinator.fencing.deadlines())
+        due = now >= self._decisions.due or any(now >= due for due in coordinator.fence_plans.deadlines())
         if not self.agenda.decides and not due:
             return False
         may_decide = self._decisions.may_begin(now)
         self.agenda.decides = False
-        self.view.renew(coordinator)
+        self.replication.renew(coordinator)
         if coordinator.members[self.name].report is None:
             self.agenda.report_soon()
             return self._must_report(now)
@@ -572,21 +575,21 @@ class Node:
             self._decide_together(now, coordinator)
         if self.coordinator is not coordinator:
             return True
-        coordinator.want_fences(now, self.member.load)
-        self.shooting.run(now, coordinator)
+        coordinator.want_fences(now, self.own_groups.load)
+        self.fence_runs.run(now, coordinator)
         coordinator.failback_closed = self.failback_closed
         if may_decide:
             self._decisions.begun(now)
             coordinator.decide(now, self.support.stored_by_quorum, self._send_order, self.outbox.prompt)
             self.moves.settle(coordinator)
-            self.agenda.decides = self.agenda.decides or coordinator.asking.unsaid
+            self.agenda.decides = self.agenda.decides or coordinator.approvals.unsaid
         return self.agenda.decides or self._must_report(now)
 
     def _decide_together(self, now: float, coordinator: Coordinator) -> None:
         """What only a quorum decides."""
         if coordinator.settled < coordinator.state.stamp and self.support.stored_by_quorum(coordinator.state.stamp):
             coordinator.settled = coordinator.state.stamp
-        self.accepting.settle(coordinator)
+        self.arbiter_change.settle(coordinator)
         self.maintenance.settle(now)
         if self.coordinator is not coordinator:
             return
@@ -598,8 +601,8 @@ class Node:
     def _give_way(self, now: float, coordinator: Coordinator) -> None:
         """See who goes on if not all hear each other. Those who do better without us get a coordinator of their own."""
         count = self.support.electorate.count
-        better = coordinator.draw_circle(
-            now, self.mesh, count, self.support.enough, self.member.load, self.outbox.prompt
+        better = coordinator.choose_connected(
+            now, self.mesh, count, self.support.enough, self.own_groups.load, self.outbox.prompt
         )
         if not better:
             return
@@ -613,7 +616,7 @@ class Node:
     def _stop_failures(self, now: float) -> None:
         """A stop that failed: the coordinator has us fenced, if that helps. If we are it ourselves, another one must be
         that; if nobody takes our place, we go on. Without a quorum we end it ourselves: nothing else runs here."""
-        failed = self.member.stop_failed
+        failed = self.own_groups.stop_failed
         if failed and self.leases.quorum_lost:
             names = ", ".join(failed)
             self._condemn(f"{names} can't be stopped, and no other node is there to fence {self.name}")
@@ -643,7 +646,7 @@ class Node:
             return
         wake = self._next_beat
         wake = min(wake, self.membership.due)
-        for deadline in self.member.deadlines():
+        for deadline in self.own_groups.deadlines():
             wake = min(wake, deadline)
         wake = min(wake, self.mesh.due, self.voting.due, self._reports.due)
         for deadline in self.delivery.deadlines(self._lives()):
@@ -686,7 +689,7 @@ class Node:
     @property
     def stored(self) -> ClusterState:
         """The cluster state on this node's disk."""
-        return self.records.state
+        return self.disk.state
 
     @property
     def role(self) -> str:

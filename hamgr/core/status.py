@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from hamgr.core.balance import Move
 from hamgr.core.cluster import GroupState
-from hamgr.core.messages import Failure
+from hamgr.core.cluster_state import Failure
+from hamgr.core.placing.balance import Move
 
 
 def runs_another(one: str, other: str) -> bool:

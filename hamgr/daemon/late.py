@@ -71,7 +71,9 @@ class Late:
         )
         host.fence_devices = self.devices.status
         self.rebooter = Rebooter(config, self.fencer, host.device_told)
-        self.lockout = LockoutWatch(self.fencer.letting_in, self.fencer, lambda: node.member.hands_off, host.shut_out)
+        self.lockout = LockoutWatch(
+            self.fencer.letting_in, self.fencer, lambda: node.own_groups.hands_off, host.shut_out
+        )
         self.unfencing = Unfencing(
             self.fencer.letting_in,
             [group.name for group in config.groups],

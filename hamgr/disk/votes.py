@@ -13,7 +13,7 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass
 
-from hamgr.core.messages import Stamp
+from hamgr.core.cluster_state import Stamp
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.records import (
     BLOCK,

@@ -19,7 +19,7 @@ import sys
 import time
 from typing import Any
 
-from hamgr.core.messages import Stamp
+from hamgr.core.cluster_state import Stamp
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.device import Device, DeviceError, voting_header
 from hamgr.disk.records import BLOCK, STATE_BLOCKS, STATES, VOTE_BLOCKS, Damaged, Header

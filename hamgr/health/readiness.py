@@ -201,7 +201,7 @@ class Readiness:
 
         The core is not told: it would have this node's groups move, and they run well without the disk.
         """
-        known = self._host.node.records.failure
+        known = self._host.node.disk.failure
         if known:
             return known if DISK in self._faults else ""
         if self._writing is None or self._writing.done():

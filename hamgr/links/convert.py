@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from hamgr.core import messages as core
 from hamgr.core.cluster import GroupState
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.electorate import Electorate, Electorates
 from hamgr.v1 import cluster_pb2 as pb
 
@@ -21,9 +22,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_STANDINGS = list(core.Standing)
+_STANDINGS = list(Standing)
 _STATES = list(GroupState)
-_NO_STATE = core.ClusterState()
+_NO_STATE = ClusterState()
 
 KNOWN = 8192
 """Bodies of a kind whose core messages are kept, the ones used last: what comes each second is mostly the same again,
@@ -33,7 +34,7 @@ LARGE = 4096
 """Bytes; what has more is not kept, so that nobody can fill the memory with it."""
 
 
-def _standing(number: int) -> core.Standing:
+def _standing(number: int) -> Standing:
     if not 0 <= number < len(_STANDINGS):
         raise ValueError(f"standing {number}")
     return _STANDINGS[number]
@@ -55,24 +56,24 @@ def _kept(read: _lru_cache_wrapper[T], data: bytes) -> T:
     return read(data) if len(data) <= LARGE else read.__wrapped__(data)
 
 
-def _stamp_out(stamp: core.Stamp) -> pb.Stamp:
+def _stamp_out(stamp: Stamp) -> pb.Stamp:
     return pb.Stamp(epoch=stamp.epoch, view=stamp.view)
 
 
-def _stamp_in(stamp: pb.Stamp) -> core.Stamp:
-    return core.Stamp(stamp.epoch, stamp.view)
+def _stamp_in(stamp: pb.Stamp) -> Stamp:
+    return Stamp(stamp.epoch, stamp.view)
 
 
-def _config_out(config: core.ConfigStamp) -> pb.ConfigStamp | None:
-    if config == core.ConfigStamp():
+def _config_out(config: ConfigStamp) -> pb.ConfigStamp | None:
+    if config == ConfigStamp():
         return None
     return pb.ConfigStamp(
         version=config.version, digest=bytes.fromhex(config.digest), added=config.added, removed=config.removed
     )
 
 
-def _config_in(config: pb.ConfigStamp) -> core.ConfigStamp:
-    return core.ConfigStamp(config.version, config.digest.hex(), config.added, config.removed)
+def _config_in(config: pb.ConfigStamp) -> ConfigStamp:
+    return ConfigStamp(config.version, config.digest.hex(), config.added, config.removed)
 
 
 def _voters_out(voters: Electorate) -> pb.Electorate | None:
@@ -83,7 +84,7 @@ def _voters_in(voters: pb.Electorate) -> Electorate:
     return Electorate(dict(voters.nodes), voters.arbiter, tie=voters.tie)
 
 
-def _state_out(state: core.ClusterState) -> pb.ClusterState | None:
+def _state_out(state: ClusterState) -> pb.ClusterState | None:
     if state is _NO_STATE or state == _NO_STATE:
         return None
     return pb.ClusterState(
@@ -115,28 +116,28 @@ def _state_out(state: core.ClusterState) -> pb.ClusterState | None:
     )
 
 
-def failure_out(one: core.Failure) -> pb.Failure:
+def failure_out(one: Failure) -> pb.Failure:
     return pb.Failure(group=one.group, node=one.node, at=one.at, text=one.text)
 
 
-def failure_in(one: pb.Failure) -> core.Failure:
-    return core.Failure(one.group, one.node, one.at, one.text)
+def failure_in(one: pb.Failure) -> Failure:
+    return Failure(one.group, one.node, one.at, one.text)
 
 
-def _state_in(state: pb.ClusterState) -> core.ClusterState:
+def _state_in(state: pb.ClusterState) -> ClusterState:
     return _kept(_state_of, state.SerializeToString())
 
 
 @lru_cache(KNOWN)
-def _state_of(data: bytes) -> core.ClusterState:
+def _state_of(data: bytes) -> ClusterState:
     if not data:
         return _NO_STATE
     state = pb.ClusterState.FromString(data)
-    return core.ClusterState(
+    return ClusterState(
         _stamp_in(state.stamp),
         state.coordinator,
         tuple(
-            core.RosterEntry(
+            RosterEntry(
                 entry.node,
                 entry.incarnation,
                 _standing(entry.standing),
@@ -151,7 +152,7 @@ def _state_of(data: bytes) -> core.ClusterState:
         _config_in(state.config),
         _config_in(state.proposed),
         state.pushing,
-        tuple(core.Shot(shot.node, shot.age, tuple(shot.groups)) for shot in state.shots),
+        tuple(Shot(shot.node, shot.age, tuple(shot.groups)) for shot in state.shots),
         tuple((owner.group, owner.node) for owner in state.owners),
         Electorates(_voters_in(state.voters), _voters_in(state.coming_voters)),
         arbiter=state.arbiter.hex(),

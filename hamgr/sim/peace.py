@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, Mode
-from hamgr.core.coordinator import Coordinator
 from hamgr.core.events import Verb
-from hamgr.core.fencing import PlanState
-from hamgr.core.placement import candidates_of
+from hamgr.core.placing.placement import candidates_of
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.fence_plans import PlanState
 from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
 from hamgr.sim.world import World
@@ -50,7 +50,7 @@ def _encourage(world: World) -> None:
     """The operators take back what keeps groups from running."""
     nodes = [machine.process.node for machine in world.machines.values() if machine.process is not None]
     # What a push began ends by itself, unless a group that it changes was started behind its back.
-    stuck = any(node.staged.pending and not node.member.all_stopped for node in nodes)
+    stuck = any(node.staged.pending and not node.own_groups.all_stopped for node in nodes)
     if any(node.stored.maintenance and (stuck or not node.stored.pushing) for node in nodes):
         world.operators.ask(Verb.MAINTENANCE_OFF)
     _copy_configuration(world)
@@ -67,7 +67,7 @@ def _encourage(world: World) -> None:
             continue
         if process.node.condition.standby:
             world.operators.ask(Verb.ONLINE, name)
-        member = process.node.member
+        member = process.node.own_groups
         if member.stop_failed or any(group.barred for group in member.groups.values()):
             world.operators.ask(Verb.CLEANUP, name)
 
@@ -89,13 +89,13 @@ def _tell_of_new_hardware(world: World) -> None:
 
 def _decide(world: World, coordinator: Coordinator) -> None:
     """Somebody says yes to what waits for a human: in one word, or step by step."""
-    questions = coordinator.fencing.open_questions()
-    if questions or coordinator.asking.proposed:
+    questions = coordinator.fence_plans.open_questions()
+    if questions or coordinator.approvals.proposed:
         world.operators.ask(Verb.CONFIRM)
     for plan in questions:
         if plan.state in (PlanState.LIMITED, PlanState.ASKED):
             world.operators.ask(Verb.FENCE, plan.node)
-    for group, target in list(coordinator.asking.proposed.items()):
+    for group, target in list(coordinator.approvals.proposed.items()):
         if world.spec.group(group).mode is Mode.MANUAL:
             world.operators.ask(Verb.TAKEOVER, target, group)
 
@@ -165,7 +165,7 @@ def _wrong_with(world: World, spec: ClusterSpec, group: GroupSpec) -> list[str]:
         return [f"{group.name} is active on {' and '.join(owners) or 'no node'}"]
     found = []
     process = world.machines[owners[0]].process
-    if process is not None and process.node.member.groups[group.name].state is not GroupState.STARTED:
+    if process is not None and process.node.own_groups.groups[group.name].state is not GroupState.STARTED:
         found.append(f"{group.name} is not started on {owners[0]}")
     for leader in group.together_with:
         if world.checker.owners(leader) not in ([], owners):

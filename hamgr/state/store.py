@@ -17,6 +17,7 @@ from dataclasses import asdict, astuple
 from pathlib import Path
 from typing import Any
 
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
     AppliedRecord,
@@ -28,7 +29,7 @@ from hamgr.core.effects import (
     TrialRecord,
 )
 from hamgr.core.electorate import Electorate, Electorates
-from hamgr.core.messages import ClusterState, ConfigStamp, Failure, PastFence, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.messages import PastFence
 from hamgr.machine.files import close_to_others, private_directory, private_file
 
 log = logging.getLogger(__name__)

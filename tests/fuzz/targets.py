@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from hamgr.core import messages as core
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp, Standing
 from hamgr.links.codec import MAX_FRAME, Codec, Rejected
 from hamgr.links.convert import body_out
 from hamgr.links.framing import Deframer, enframe
@@ -13,17 +14,15 @@ from hamgr.links.seal import HEADER, Key, Method, seal_of
 
 KEYS = {number: Key(bytes([65 + number]) * 32, method) for number, method in enumerate(Method)}
 A_LIFE, B_LIFE = 1 << 32 | 7, 3 << 32 | 9
-STATE = core.ClusterState(
-    core.Stamp(4, 2), "a", (core.RosterEntry("a", A_LIFE, core.Standing.MEMBER),), (("web", "b"),)
-)
+STATE = ClusterState(Stamp(4, 2), "a", (RosterEntry("a", A_LIFE, Standing.MEMBER),), (("web", "b"),))
 BODIES: tuple[core.Body, ...] = (
-    core.Heartbeat(12345678, 4, "a", core.Stamp(4, 2), True, 10, False, (core.Echo("b", B_LIFE, 99),), ("web",)),
+    core.Heartbeat(12345678, 4, "a", Stamp(4, 2), True, 10, False, (core.Echo("b", B_LIFE, 99),), ("web",)),
     core.VoteReply(5, True, "a", STATE),
     core.Order(5, 1, 3, ("web", "db")),
     core.Forward(3, "takeover", "b", "web", "ops"),
     core.RetransmitRequest((3, 4, 9)),
     core.ArbiterReport(5, 4, "a", True, 5, ("a", "b"), -3, 10, STATE, ("a", "b"), "a", 1.0, 0.2),
-    core.ArbiterAnswer(5, True, 4, "a", 5, "a", core.Stamp(4, 2), "", STATE),
+    core.ArbiterAnswer(5, True, 4, "a", 5, "a", Stamp(4, 2), "", STATE),
 )
 
 

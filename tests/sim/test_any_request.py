@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Timing
 from hamgr.core.events import Event, OperatorAsked, Verb
 from hamgr.core.node import Node
-from hamgr.core.requests import PATIENCE
+from hamgr.core.requests.routing import PATIENCE
 from hamgr.core.undo import Memory
 from hamgr.sim.conditions import CALM
 from hamgr.sim.faults import Fault, begin

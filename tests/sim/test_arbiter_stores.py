@@ -7,11 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.core import arbitration
-from hamgr.core.arbitration import counts
 from hamgr.core.cluster import ClusterSpec
+from hamgr.core.cluster_state import ClusterState
 from hamgr.core.events import Verb
-from hamgr.core.messages import ArbiterAnswer, ClusterState
+from hamgr.core.messages import ArbiterAnswer
+from hamgr.core.votes import arbitration
+from hamgr.core.votes.arbitration import counts
 from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
 from hamgr.sim.faults import Fault, begin

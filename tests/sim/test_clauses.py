@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.core.messages import Standing
-from hamgr.core.transition import CLAUSES, Clause
+from hamgr.core.cluster_state import Standing
+from hamgr.core.reign.takeover_rule import CLAUSES, Clause
 from hamgr.sim.run import plan, run
 from hamgr.sim.shape import Wanted
 

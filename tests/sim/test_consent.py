@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.core.asking import Asking
 from hamgr.core.cluster import ClusterSpec, GroupSpec, Mode, NodeSpec, Timing
-from hamgr.core.fencing import Fencing, Plan, PlanState
+from hamgr.core.reign.approvals import Approvals
+from hamgr.core.reign.fence_plans import FencePlans, Plan, PlanState
 from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
 from hamgr.sim.faults import Fault, begin
@@ -27,26 +27,26 @@ def universe(mode: Mode, group_mode: Mode, *lines: str) -> World:
     return world
 
 
-def unasked_fencing(self: Fencing, now: float, node: str, incarnation: int, reason: str, delay: float = 0.0) -> Plan:
+def unasked_fencing(self: FencePlans, now: float, node: str, incarnation: int, reason: str, delay: float = 0.0) -> Plan:
     return self.plans.setdefault(node, Plan(node, incarnation, reason, PlanState.DELAYED, now + delay))
 
 
 @pytest.mark.parametrize("mode", [Mode.ASK, Mode.MANUAL])
 def test_a_fencing_that_nobody_asked_for_is_caught(monkeypatch: pytest.MonkeyPatch, mode: Mode) -> None:
-    monkeypatch.setattr(Fencing, "want", unasked_fencing)
+    monkeypatch.setattr(FencePlans, "want", unasked_fencing)
     with pytest.raises(Violation, match="b fences a, and no human said that it shall be"):
         universe(mode, Mode.AUTOMATIC, "10 power-off a")
 
 
 def test_a_confirmation_of_before_is_none_for_what_comes_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Fencing, "want", unasked_fencing)
+    monkeypatch.setattr(FencePlans, "want", unasked_fencing)
     with pytest.raises(Violation, match="no human said"):
         universe(Mode.ASK, Mode.AUTOMATIC, "9 confirm", "10 power-off a")
 
 
 @pytest.mark.parametrize("mode", [Mode.ASK, Mode.MANUAL])
 def test_a_group_that_moves_unasked_is_caught(monkeypatch: pytest.MonkeyPatch, mode: Mode) -> None:
-    monkeypatch.setattr(Asking, "may_go", lambda self, now, group, owner, pin, target, able, out: target)
+    monkeypatch.setattr(Approvals, "may_go", lambda self, now, group, owner, pin, target, able, out: target)
     with pytest.raises(Violation, match="b starts web, which ran on a, and no human said that it may move"):
         universe(Mode.AUTOMATIC, mode, "10 power-off a")
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.core import membership
-from hamgr.core.doubles import Doubles
-from hamgr.core.identity import Succession
+from hamgr.core.peers import membership
+from hamgr.core.peers.identity import Succession
+from hamgr.core.votes.doubles import Doubles
 from hamgr.sim.scenario import play, read
 
 SCENARIOS = Path(__file__).parent.parent / "scenarios"

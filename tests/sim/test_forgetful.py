@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from hamgr.core import node as core
-from hamgr.core.election import Claim
+from hamgr.core.cluster_state import Stamp
 from hamgr.core.electorate import ARBITER
-from hamgr.core.learning import Learning
-from hamgr.core.messages import Stamp
 from hamgr.core.tiebreak.decide import ClusterArbiter
+from hamgr.core.votes.election import Claim
+from hamgr.core.votes.learning import Learning
 from hamgr.sim.run import plan, run
 from hamgr.sim.scenario import play, read
 from hamgr.sim.shape import Wanted

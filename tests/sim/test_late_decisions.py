@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.core import batching
+from hamgr.core.local import batching
 from hamgr.sim.run import plan, run
 from hamgr.sim.shape import Wanted
 

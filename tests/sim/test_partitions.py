@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from hamgr.core.circle import Circle
+from hamgr.core.peers.connected_set import ConnectedSet
 from hamgr.sim.cli import main
 from hamgr.sim.partitions import Case, all_cases, every_directed, every_symmetric, judge, some_directed
 
@@ -64,7 +64,7 @@ def test_those_for_whose_sake_a_coordinator_gives_up_stand_one_after_the_other(m
 
 def test_what_is_to_come_of_a_partition_is_noticed_when_it_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without a circle two nodes that don't hear each other both run something."""
-    monkeypatch.setattr(Circle, "_choose", lambda self, mesh, present, *more: setattr(self, "inside", present))
+    monkeypatch.setattr(ConnectedSet, "_choose", lambda self, mesh, present, *more: setattr(self, "inside", present))
     (found,) = wrong([Case(3, False, (("b", "c"),))])
     assert "not all of them hear each other" in found
 

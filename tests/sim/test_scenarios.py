@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.core.transition import CLAUSES
+from hamgr.core.reign.takeover_rule import CLAUSES
 from hamgr.sim.cli import main
 from hamgr.sim.faults import TimelineError
 from hamgr.sim.run import plan, run

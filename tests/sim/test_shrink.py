@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from hamgr.core.transition import CLAUSES
+from hamgr.core.reign.takeover_rule import CLAUSES
 from hamgr.sim.cli import main
 from hamgr.sim.faults import Fault
 from hamgr.sim.run import plan, run

@@ -8,17 +8,17 @@ import pytest
 
 from hamgr.core.cluster import GroupSpec
 from hamgr.core.effects import Announce, Effect, Kind
-from hamgr.core.tidings import Tidings
+from hamgr.core.reign.alarms import Alarms
 from hamgr.sim.run import plan, run
 from hamgr.sim.shape import Wanted
 
 
 def test_a_false_alarm_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
-    def cry_wolf(tidings: Tidings, groups: Iterable[GroupSpec], members: object, out: list[Effect]) -> None:
+    def cry_wolf(tidings: Alarms, groups: Iterable[GroupSpec], members: object, out: list[Effect]) -> None:
         for group in groups:
             out.append(Announce(Kind.SPLIT_BRAIN, f"{group.name} runs everywhere", "", group.name))
 
-    monkeypatch.setattr(Tidings, "split_brain", cry_wolf)
+    monkeypatch.setattr(Alarms, "split_brain", cry_wolf)
     failure = run(plan(1, Wanted())).failure
     assert failure is not None
     assert failure.name == "split-brain"

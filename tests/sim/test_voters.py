@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from hamgr.core.catchup import CatchUp
-from hamgr.core.coordinator import Coordinator
+from hamgr.core.cluster_state import ConfigStamp
 from hamgr.core.electorate import Electorates
-from hamgr.core.messages import ConfigStamp
-from hamgr.core.pushing import Pushing
-from hamgr.core.voters import Voters
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.requests.pushing import Pushing
+from hamgr.core.votes.catchup import CatchUp
+from hamgr.core.votes.voters import Voters
 from hamgr.sim.run import plan, run
 from hamgr.sim.scenario import play, read
 from hamgr.sim.shape import Wanted

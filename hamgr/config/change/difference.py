@@ -83,7 +83,7 @@ def _watchdogs(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
 def _voters(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
     """One node or arbiter comes or goes by a push: the voters change by one at a time, and whoever misses a push must
     not miss two nodes by it. Votes may change as they like, since a quorum of the old and of the new ones decides that
-    (`hamgr.core.voters`); but of two nodes alone nothing is written down, so these must agree by their files."""
+    (`hamgr.core.votes.voters`); but of two nodes alone nothing is written down, so these must agree by their files."""
     found = change(old, new)
     changes = [f"node {name} is added" for name in found.added] + [f"node {name} is removed" for name in found.removed]
     # Another address is no other arbiter: whose vote counts is in the cluster state.

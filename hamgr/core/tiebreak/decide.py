@@ -3,8 +3,8 @@
 A record that is new, was lost or is a backup gives no vote before it has learned, from so many nodes that every quorum
 with a vote of the past has one of them; and then votes above all that they know of. Such a vote may be on its way yet,
 to a claimant that nobody hears. It does no harm, whatever the nodes do next: a claimant counts our vote with those of
-nodes that voted before it asked us, and so before anybody could learn from them (`hamgr.core.arbitration`). What counts
-is therefore what nodes say after the record was lost, and no report from before.
+nodes that voted before it asked us, and so before anybody could learn from them (`hamgr.core.votes.arbitration`). What
+counts is therefore what nodes say after the record was lost, and no report from before.
 
 The host performs a call's effects in order and finishes them before it makes the next call on the same cluster.
 `Store` is a barrier. When it fails, the host drops the effects behind it and calls `restore` with the last book that
@@ -16,9 +16,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
+from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.electorate import ARBITER, Electorates
-from hamgr.core.membership import MICROSECOND
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Standing
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
+from hamgr.core.peers.membership import MICROSECOND
 from hamgr.core.tiebreak.choice import Side, best, larger_unheard, side_of
 
 FORMER_LIVES = 1024

@@ -16,7 +16,8 @@ from collections.abc import Generator
 from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.ballot import Ballot, Beaten, Phase, Slip, Step, begin
 from hamgr.core.tiebreak.decide import VOTED, Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
 from hamgr.core.tiebreak.slots import SlotWatch, Turn

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hamgr.core.messages import ClusterState
+from hamgr.core.cluster_state import ClusterState
 from hamgr.core.tiebreak.decide import VoteBook
 
 ENOUGH = "nodes with more than half of its nodes' votes (with algorithm lms: with all of them) have said what they know"

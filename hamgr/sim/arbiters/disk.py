@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
-from hamgr.core.election import newest
+from hamgr.core.cluster_state import ClusterState, newest
 from hamgr.core.events import ArbiterAnswered, ArbiterLost
-from hamgr.core.messages import ArbiterReport, ClusterState
+from hamgr.core.messages import ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
 from hamgr.core.tiebreak.diskvote import (

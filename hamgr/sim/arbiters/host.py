@@ -6,8 +6,9 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from hamgr.core.cluster_state import ClusterState
 from hamgr.core.events import ArbiterAnswered, ArbiterLost
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.decide import Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
 from hamgr.core.tiebreak.records import put_back
 from hamgr.core.tiebreak.seats import Seats

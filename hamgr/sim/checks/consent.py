@@ -63,13 +63,13 @@ class Consent:
     def _stuck(self, node: str) -> bool:
         """Something on it can't be stopped."""
         process = self._machines[node].process
-        return process is not None and bool(process.node.member.stop_failed)
+        return process is not None and bool(process.node.own_groups.stop_failed)
 
     def _runs(self, group: str) -> bool:
         """A node of the view has it, and does not say that it failed there."""
         for name in self._view:
             process = self._machines[name].process
-            if process is not None and process.node.member.groups[group].state is GroupState.STARTED:
+            if process is not None and process.node.own_groups.groups[group].state is GroupState.STARTED:
                 return True
         return False
 

@@ -9,16 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from hamgr.core.cluster import ClusterSpec, GroupState
+from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.effects import Announce, Fence, Kind, Record, StandbyRecord, StateRecord, VoteRecord
-from hamgr.core.messages import (
-    Body,
-    ClusterState,
-    Farewell,
-    Heartbeat,
-    Report,
-    Standing,
-    VoteReply,
-)
+from hamgr.core.messages import Body, Farewell, Heartbeat, Report, VoteReply
 from hamgr.sim.arbiters.routing import AnyArbiter
 from hamgr.sim.checks.consent import Consent
 from hamgr.sim.checks.violation import Violation

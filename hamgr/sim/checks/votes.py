@@ -5,13 +5,10 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Mapping
 
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.electorate import ARBITER, Electorates
 from hamgr.core.epochs import is_overriding
-from hamgr.core.messages import (
-    ArbiterAnswer,
-    ClusterState,
-    Stamp,
-)
+from hamgr.core.messages import ArbiterAnswer
 from hamgr.sim.arbiters.routing import AnyArbiter
 from hamgr.sim.checks.consent import OPERATOR
 from hamgr.sim.checks.counting import is_agreed, is_quorum, may_follow

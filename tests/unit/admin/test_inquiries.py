@@ -10,9 +10,9 @@ import pytest
 
 from hamgr.admin import inquiries
 from hamgr.admin.inquiries import InquiryHandler
-from hamgr.core.balance import Move
 from hamgr.core.cluster import GroupState
 from hamgr.core.messages import Body, Inquiry, InquiryTold, Packet
+from hamgr.core.placing.balance import Move
 from hamgr.core.status import ArbiterStatus, Balance, GroupStatus, NodeStatus, Status
 from hamgr.v1 import admin_pb2 as pb
 

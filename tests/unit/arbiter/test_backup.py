@@ -10,7 +10,7 @@ import pytest
 from arbiter_host import REPORT, Member, command, hosting, joined, speaking, token, write_config
 
 from arbiter.votes.store import SqliteStore
-from hamgr.core.messages import ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.core.tiebreak.records import put_back
 

@@ -9,8 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, RosterEntry, Stamp, Standing
 from hamgr.core.electorate import Electorate, Electorates
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, ConfigStamp, RosterEntry, Stamp, Standing
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.decide import VOTED, Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
 from hamgr.core.tiebreak.records import emptied, put_back
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, RosterEntry, Stamp
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
 from hamgr.core.tiebreak.diskvote import (

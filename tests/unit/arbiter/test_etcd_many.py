@@ -18,7 +18,7 @@ from arbiter.etcd.client import Etcd, Put
 from arbiter.etcd.config import EtcdConfig
 from arbiter.etcd.keeper import EtcdKeeper, book_to_bytes, vote_key
 from arbiter.etcd.leadership import Leads
-from hamgr.core.messages import ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.tiebreak.decide import VoteBook
 
 pytestmark = NEEDS_ETCD

@@ -21,7 +21,8 @@ from arbiter.serving.sharing import SharedService
 from arbiter.votes.store import StoreError
 from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import ArbiterConfig
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.links.codec import Codec
 from hamgr.links.keys import Keys

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from arbiter.votes.store import SqliteStore, StoreError
-from hamgr.core.messages import ClusterState, RosterEntry, Stamp, Standing
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp, Standing
 from hamgr.core.tiebreak.decide import VoteBook
 
 BOOK = VoteBook(True, 7, "b", ClusterState(Stamp(7, 2), "b", (RosterEntry("a", 2**63 + 5, Standing.FENCED),)))

@@ -13,8 +13,8 @@ import grpc
 from hamgr.admin.convert import status_from_proto, status_to_proto
 from hamgr.cli.render import event_line, explained, render
 from hamgr.core.cluster import GroupState
+from hamgr.core.cluster_state import Failure
 from hamgr.core.effects import Announce, Kind
-from hamgr.core.messages import Failure
 from hamgr.core.status import ArbiterStatus, FenceStatus, GroupStatus, GuardStatus, NodeStatus, Status
 
 HAMGR = str(Path(sys.executable).parent / "hamgr")

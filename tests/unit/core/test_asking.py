@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from hamgr.core.asking import Asking
 from hamgr.core.cluster import GroupSpec, GroupState, Mode
+from hamgr.core.cluster_state import Stamp, Standing
 from hamgr.core.effects import Effect, Kind
-from hamgr.core.members import MemberRecord
-from hamgr.core.messages import GroupReport, Report, Stamp, Standing
+from hamgr.core.messages import GroupReport, Report
+from hamgr.core.reign.approvals import Approvals
+from hamgr.core.reign.members import MemberRecord
 
 WEB = GroupSpec("web", mode=Mode.ASK)
 
@@ -18,13 +19,13 @@ def member(state: GroupState = GroupState.STOPPED, untouched: bool = False) -> M
     return found
 
 
-def asking(owner: str, **members: MemberRecord) -> Asking:
-    found = Asking((WEB,), (("web", owner),), members, {"a": Standing.MEMBER, "b": Standing.MEMBER}.get)
+def asking(owner: str, **members: MemberRecord) -> Approvals:
+    found = Approvals((WEB,), (("web", owner),), members, {"a": Standing.MEMBER, "b": Standing.MEMBER}.get)
     found.stamped(Stamp(1, 1))
     return found
 
 
-def target_of(found: Asking, target: str, *able: str, owner: str = "", pin: str = "") -> tuple[str, list[Effect]]:
+def target_of(found: Approvals, target: str, *able: str, owner: str = "", pin: str = "") -> tuple[str, list[Effect]]:
     out: list[Effect] = []
     return found.may_go(5.0, WEB, owner, pin, target, able, out), out
 

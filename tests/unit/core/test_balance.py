@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import random
 
-from hamgr.core.balance import Move, moves
-from hamgr.core.capacity import Room, bundles
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Placement
+from hamgr.core.placing.balance import Move, moves
+from hamgr.core.placing.capacity import Room, bundles
 
 NAMES = ("a", "b", "c")
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hamgr.core.batching import LEAST, MANY, PAUSE, Rounds
+from hamgr.core.local.batching import LEAST, MANY, PAUSE, Rounds
 
 
 def test_with_few_groups_nothing_waits() -> None:

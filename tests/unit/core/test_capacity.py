@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from wholenodes import Cluster
 
-from hamgr.core.capacity import Room, bundles, in_turn
 from hamgr.core.cluster import ClusterSpec, GroupSpec, LinkSpec, NodeSpec, Placement
 from hamgr.core.events import OperatorAsked, Verb
+from hamgr.core.placing.capacity import Room, bundles, in_turn
 from hamgr.sim.checks.violation import Violation
 from hamgr.sim.conditions import CALM
 from hamgr.sim.faults import Fault, begin

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hamgr.core.cluster import ClusterSpec, NodeSpec
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import StagedRecord
 from hamgr.core.electorate import Electorate, Electorates
-from hamgr.core.messages import ClusterState, ConfigStamp, Heartbeat, Stamp
+from hamgr.core.messages import Heartbeat
 from hamgr.core.node import Node
 
 TWO = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b")), arbiter=True)

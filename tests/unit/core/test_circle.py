@@ -8,8 +8,8 @@ from typing import cast
 
 import pytest
 
-from hamgr.core.circle import Circle, Merits
-from hamgr.core.mesh import Mesh
+from hamgr.core.peers.connected_set import ConnectedSet, Merits
+from hamgr.core.peers.mesh import Mesh
 
 SETTLED = 100.0
 
@@ -44,7 +44,7 @@ class Cluster:
 
     def __init__(self, count: int, loads: Mapping[str, int] | None = None, tie_breaker: str = "") -> None:
         self.names = "abcdefgh"[:count]
-        self.circle = Circle("a", self.names, tie_breaker)
+        self.circle = ConnectedSet("a", self.names, tie_breaker)
         self.loads = loads or {}
 
     def draw(self, links: Links, members: str, now: float = SETTLED, coming: str = "") -> str:

@@ -7,7 +7,6 @@ from hypothesis import strategies as st
 from wholenodes import Cluster
 
 from hamgr.core.cluster import GroupSpec, GroupState
-from hamgr.core.delivery import MAX_ASKED, MAX_MISSING, MAX_SLOTS, Again, Delivery
 from hamgr.core.effects import Persist, Send, StandbyRecord
 from hamgr.core.messages import (
     Body,
@@ -22,6 +21,7 @@ from hamgr.core.messages import (
     VoteReply,
     VoteRequest,
 )
+from hamgr.core.peers.delivery import MAX_ASKED, MAX_MISSING, MAX_SLOTS, Again, Delivery
 
 KEEPALIVE = 1.0
 LIFE = 7

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hamgr.core.cluster import ClusterSpec, NodeSpec
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import FenceRecord, InitialisedRecord, StandbyRecord, StateRecord, VoteRecord
-from hamgr.core.election import UNKNOWN_VOTE, Election
-from hamgr.core.messages import ClusterState, Stamp
-from hamgr.core.this_node import ThisNode
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.votes.election import UNKNOWN_VOTE, Election
 
 THREE = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b"), NodeSpec("c")))
 TWO = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b")), two_node=True)

@@ -7,7 +7,7 @@ from wholenodes import TIMING, Cluster
 from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, Mode, NodeSpec
 from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, Kind
 from hamgr.core.events import FenceOutcome, OperatorAsked, ResourceReported, Verb
-from hamgr.core.fencing import Fencing, delay_before, too_slow
+from hamgr.core.reign.fence_plans import FencePlans, delay_before, too_slow
 
 
 def fence_records(cluster: Cluster) -> list[FenceRecord]:
@@ -167,7 +167,7 @@ def test_in_mode_ask_a_group_that_failed_too_often_waits_for_a_human() -> None:
 
 def test_a_plan_tells_of_every_level_that_was_tried() -> None:
     spec = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b", fence_levels=2)), fence_retry=5.0)
-    fencing = Fencing(spec)
+    fencing = FencePlans(spec)
     plan = fencing.want(0.0, "b", 7, "b is dead")
     for number, wrong in enumerate(("no answer", "login refused"), 1):
         plan.begin(0.0, number)
@@ -183,7 +183,7 @@ def test_a_plan_tells_of_every_level_that_was_tried() -> None:
 
 def test_a_level_waits_for_its_delay_the_first_time() -> None:
     spec = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b", 2, fence_delays=(0.0, 3.0))), fence_retry=5.0)
-    fencing = Fencing(spec)
+    fencing = FencePlans(spec)
     plan = fencing.want(0.0, "b", 7, "b is dead")
     dues = []
     for number in range(1, 5):

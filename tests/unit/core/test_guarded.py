@@ -7,10 +7,11 @@ import dataclasses
 import pytest
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, LinkSpec, NodeSpec, QuorumLoss, Timing
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import Effect, FeedWatchdog, Send
 from hamgr.core.events import GuardChanged, ResourceReported, Tick
-from hamgr.core.messages import ClusterState, Heartbeat, Stamp
+from hamgr.core.messages import Heartbeat
 from hamgr.core.node import Node
 
 FOREVER = float("inf")
@@ -88,7 +89,7 @@ def test_a_shorter_time_is_said_at_once_and_before_anything_is_started() -> None
     node.step(100.0, Tick())
     node.step(100.1, ResourceReported("web", GroupState.STOPPED, ""))
     node.step(100.2, Tick())
-    node.member.groups["web"].state = GroupState.STARTING  # as an order has it
+    node.own_groups.groups["web"].state = GroupState.STARTING  # as an order has it
     effects = node.step(100.25, Tick())
     assert effects[0] == FeedWatchdog(100.0 + LEASE + KEEPALIVE), "no heartbeat is due yet"
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.core.capacity import Room, bundles
 from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, NodeSpec
-from hamgr.core.hindrance import Candidate, hindrance, refusals, resting
 from hamgr.core.messages import GroupReport
+from hamgr.core.placing.capacity import Room, bundles
+from hamgr.core.placing.hindrance import Candidate, hindrance, refusals, resting
 
 WEB = GroupSpec("web")
 READY = Candidate("b")

@@ -3,21 +3,11 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import ClusterSpec, LinkSpec, NodeSpec, Timing
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import AskArbiter, Effect, InitialisedRecord, Persist, Send
 from hamgr.core.events import ArbiterAnswered, ArbiterLost, PacketReceived, Persisted, Tick
-from hamgr.core.messages import (
-    ArbiterAnswer,
-    ArbiterReport,
-    Body,
-    ClusterState,
-    Echo,
-    Heartbeat,
-    LearnReply,
-    LearnRequest,
-    Packet,
-    Stamp,
-)
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Body, Echo, Heartbeat, LearnReply, LearnRequest, Packet
 from hamgr.core.node import Node
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=3.0, lease=3.0)

@@ -6,7 +6,7 @@ import pytest
 
 from hamgr.core.cluster import GroupSpec, GroupState
 from hamgr.core.effects import Announce, Effect, Probe, StartGroup, StopGroup
-from hamgr.core.member import STOP_GRACE, Member
+from hamgr.core.local.own_groups import STOP_GRACE, OwnGroups
 
 WEB = GroupSpec("web", restarts=1, failure_timeout=60.0, stop_timeout=10.0)
 NOW = 100.0
@@ -17,23 +17,23 @@ def acts(out: list[Effect]) -> list[Effect]:
 
 
 @pytest.fixture
-def member() -> Member:
+def member() -> OwnGroups:
     """A member whose group was probed and is stopped."""
-    member = Member("a", (WEB,))
+    member = OwnGroups("a", (WEB,))
     member.may_start = True
     member.new_epoch([])
     member.reported(NOW, "web", GroupState.STOPPED, "", [])
     return member
 
 
-def running(member: Member) -> Member:
+def running(member: OwnGroups) -> OwnGroups:
     member.order(NOW, ("web",), (), [])
     member.reported(NOW, "web", GroupState.STARTED, "", [])
     return member
 
 
 def test_a_new_epoch_probes_and_starts_nothing() -> None:
-    member = Member("a", (WEB,))
+    member = OwnGroups("a", (WEB,))
     member.may_start = True
     out: list[Effect] = []
     member.new_epoch(out)
@@ -44,14 +44,14 @@ def test_a_new_epoch_probes_and_starts_nothing() -> None:
     assert acts(out) == [Probe("web")]
 
 
-def test_an_order_starts_the_group(member: Member) -> None:
+def test_an_order_starts_the_group(member: OwnGroups) -> None:
     out: list[Effect] = []
     member.order(NOW, ("web",), (), out)
     assert acts(out) == [StartGroup("web")]
     assert member.groups["web"].state is GroupState.STARTING
 
 
-def test_without_a_lease_an_order_starts_nothing(member: Member) -> None:
+def test_without_a_lease_an_order_starts_nothing(member: OwnGroups) -> None:
     member.may_start = False
     out: list[Effect] = []
     member.order(NOW, ("web",), (), out)
@@ -59,7 +59,7 @@ def test_without_a_lease_an_order_starts_nothing(member: Member) -> None:
 
 
 def test_an_unknown_group_is_not_started_before_its_probe_is_back() -> None:
-    member = Member("a", (WEB,))
+    member = OwnGroups("a", (WEB,))
     member.may_start = True
     out: list[Effect] = []
     member.new_epoch(out)
@@ -70,7 +70,7 @@ def test_an_unknown_group_is_not_started_before_its_probe_is_back() -> None:
 
 
 def test_what_a_probe_finds_running_is_adopted() -> None:
-    member = Member("a", (WEB,))
+    member = OwnGroups("a", (WEB,))
     member.may_start = True
     out: list[Effect] = []
     member.new_epoch(out)
@@ -79,7 +79,7 @@ def test_what_a_probe_finds_running_is_adopted() -> None:
     assert acts(out) == [Probe("web")]
 
 
-def test_release_stops_even_a_start_that_is_under_way(member: Member) -> None:
+def test_release_stops_even_a_start_that_is_under_way(member: OwnGroups) -> None:
     out: list[Effect] = []
     member.order(NOW, ("web",), (), out)
     member.order(NOW, (), (), out)
@@ -90,7 +90,7 @@ def test_release_stops_even_a_start_that_is_under_way(member: Member) -> None:
     assert member.all_stopped
 
 
-def test_a_failed_group_is_restarted_here_then_barred(member: Member) -> None:
+def test_a_failed_group_is_restarted_here_then_barred(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.reported(NOW + 1, "web", GroupState.FAILED, "it died", out)
@@ -106,7 +106,7 @@ def test_a_failed_group_is_restarted_here_then_barred(member: Member) -> None:
     assert report.state is GroupState.STOPPED
 
 
-def test_a_failure_is_forgotten_after_its_time(member: Member) -> None:
+def test_a_failure_is_forgotten_after_its_time(member: OwnGroups) -> None:
     running(member)
     for now in (NOW + 1, NOW + 2):
         member.reported(now, "web", GroupState.FAILED, "", [])
@@ -117,7 +117,7 @@ def test_a_failure_is_forgotten_after_its_time(member: Member) -> None:
     assert not member.groups["web"].barred
 
 
-def fail_until_barred(member: Member, now: float) -> None:
+def fail_until_barred(member: OwnGroups, now: float) -> None:
     for _ in range(2):
         member.order(now, ("web",), (), [])
         member.reported(now, "web", GroupState.STARTED, "", [])
@@ -126,7 +126,7 @@ def fail_until_barred(member: Member, now: float) -> None:
     assert member.groups["web"].barred
 
 
-def test_each_failure_waits_longer_than_the_one_before(member: Member) -> None:
+def test_each_failure_waits_longer_than_the_one_before(member: OwnGroups) -> None:
     running(member)
     member.reported(NOW, "web", GroupState.FAILED, "", [])
     member.reported(NOW, "web", GroupState.STOPPED, "", [])
@@ -140,7 +140,7 @@ def test_each_failure_waits_longer_than_the_one_before(member: Member) -> None:
     assert waits == [1, 2, 4, 4]
 
 
-def test_where_it_failed_it_is_doubtful_until_it_has_run_there_for_its_time(member: Member) -> None:
+def test_where_it_failed_it_is_doubtful_until_it_has_run_there_for_its_time(member: OwnGroups) -> None:
     running(member)
     fail_until_barred(member, NOW)
     (until,) = member.deadlines()
@@ -157,14 +157,14 @@ def test_where_it_failed_it_is_doubtful_until_it_has_run_there_for_its_time(memb
     assert not member.reports()[0].doubtful
 
 
-def test_an_operator_who_mended_it_ends_the_doubt(member: Member) -> None:
+def test_an_operator_who_mended_it_ends_the_doubt(member: OwnGroups) -> None:
     running(member)
     fail_until_barred(member, NOW)
     member.cleanup(NOW, "web", [])
     assert not member.reports()[0].doubtful
 
 
-def test_orders_end_with_the_epoch(member: Member) -> None:
+def test_orders_end_with_the_epoch(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.new_epoch(out)
@@ -174,7 +174,7 @@ def test_orders_end_with_the_epoch(member: Member) -> None:
     assert StartGroup("web") not in out, "it may be started elsewhere by now"
 
 
-def test_what_is_on_its_way_is_told_at_once_in_a_new_epoch_and_never_as_stopped(member: Member) -> None:
+def test_what_is_on_its_way_is_told_at_once_in_a_new_epoch_and_never_as_stopped(member: OwnGroups) -> None:
     member.order(NOW, ("web",), (), [])
     for order, state in ((("web",), GroupState.STARTING), ((), GroupState.STOPPING)):
         member.order(NOW, order, (), [])
@@ -184,7 +184,7 @@ def test_what_is_on_its_way_is_told_at_once_in_a_new_epoch_and_never_as_stopped(
         assert (member.probed, member.report("web").state) == (True, state)
 
 
-def test_a_stop_that_never_ends_is_a_failed_stop(member: Member) -> None:
+def test_a_stop_that_never_ends_is_a_failed_stop(member: OwnGroups) -> None:
     running(member)
     member.give_up(NOW, "the quorum is lost", [])
     member.expire(NOW + WEB.stop_timeout + STOP_GRACE - 0.1, [])
@@ -193,7 +193,7 @@ def test_a_stop_that_never_ends_is_a_failed_stop(member: Member) -> None:
     assert member.stop_failed == ["web"]
 
 
-def test_a_failed_stop_is_tried_again_when_an_operator_says_so(member: Member) -> None:
+def test_a_failed_stop_is_tried_again_when_an_operator_says_so(member: OwnGroups) -> None:
     running(member)
     member.give_up(NOW, "", [])
     member.reported(NOW, "web", GroupState.STOP_FAILED, "busy", [])
@@ -205,13 +205,13 @@ def test_a_failed_stop_is_tried_again_when_an_operator_says_so(member: Member) -
 
 
 def test_giving_up_stops_groups_of_every_state() -> None:
-    member = Member("a", (WEB,))
+    member = OwnGroups("a", (WEB,))
     out: list[Effect] = []
     member.give_up(NOW, "the quorum is lost", out)
     assert acts(out) == [StopGroup("web")]
 
 
-def test_what_may_only_be_kept_is_not_started_again(member: Member) -> None:
+def test_what_may_only_be_kept_is_not_started_again(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.order(NOW, (), ("web",), out)
@@ -224,7 +224,7 @@ def test_what_may_only_be_kept_is_not_started_again(member: Member) -> None:
     assert acts(out) == [StopGroup("web"), StartGroup("web")]
 
 
-def test_who_gave_a_group_up_starts_it_only_under_a_new_order(member: Member) -> None:
+def test_who_gave_a_group_up_starts_it_only_under_a_new_order(member: OwnGroups) -> None:
     running(member)
     for _ in range(2):
         member.reported(NOW, "web", GroupState.FAILED, "", [])
@@ -238,7 +238,7 @@ def test_who_gave_a_group_up_starts_it_only_under_a_new_order(member: Member) ->
     assert acts(out) == [StartGroup("web")]
 
 
-def test_what_someone_took_from_a_running_group_may_be_put_back_only_under_an_order(member: Member) -> None:
+def test_what_someone_took_from_a_running_group_may_be_put_back_only_under_an_order(member: OwnGroups) -> None:
     assert not member.may_mend("web"), "it is stopped"
     member.order(NOW, ("web",), (), [])
     assert not member.may_mend("web"), "it is starting"
@@ -251,13 +251,13 @@ def test_what_someone_took_from_a_running_group_may_be_put_back_only_under_an_or
     assert not member.may_mend("web"), "the epoch ended"
 
 
-def test_a_group_that_may_only_be_kept_is_not_mended(member: Member) -> None:
+def test_a_group_that_may_only_be_kept_is_not_mended(member: OwnGroups) -> None:
     running(member)
     member.order(NOW, (), ("web",), [])
     assert not member.may_mend("web")
 
 
-def test_a_group_that_failed_in_maintenance_is_looked_at_when_that_ends(member: Member) -> None:
+def test_a_group_that_failed_in_maintenance_is_looked_at_when_that_ends(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.leave_alone(True, out)
@@ -269,7 +269,7 @@ def test_a_group_that_failed_in_maintenance_is_looked_at_when_that_ends(member: 
     assert acts(out) == [Probe("web"), StopGroup("web")]
 
 
-def test_an_order_that_came_in_maintenance_starts_nothing_after_it(member: Member) -> None:
+def test_an_order_that_came_in_maintenance_starts_nothing_after_it(member: OwnGroups) -> None:
     out: list[Effect] = []
     member.leave_alone(True, out)
     member.order(NOW, ("web",), (), out)
@@ -281,7 +281,7 @@ def test_an_order_that_came_in_maintenance_starts_nothing_after_it(member: Membe
 @pytest.mark.parametrize(("begun", "told"), [(("web",), "it can't be stopped: its script is broken"), ((), "")])
 def test_a_failed_stop_is_remembered_of_what_hamgr_started(begun: tuple[str, ...], told: str) -> None:
     """What it did not start has not failed: once somebody has mended its script, there is nothing to clean up."""
-    member = Member("a", (WEB,), begun)
+    member = OwnGroups("a", (WEB,), begun)
     out: list[Effect] = []
     member.new_epoch(out)
     member.reported(NOW, "web", GroupState.FAILED, "its script is broken", out)
@@ -291,7 +291,7 @@ def test_a_failed_stop_is_remembered_of_what_hamgr_started(begun: tuple[str, ...
     assert member.report("web").failure == told
 
 
-def test_a_stop_that_can_t_be_asked_for_is_no_failed_stop(member: Member) -> None:
+def test_a_stop_that_can_t_be_asked_for_is_no_failed_stop(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.order(NOW, (), (), out)
@@ -305,7 +305,7 @@ def test_a_stop_that_can_t_be_asked_for_is_no_failed_stop(member: Member) -> Non
     assert member.groups["web"].state is GroupState.STOP_FAILED, "nothing was heard of it for all its time"
 
 
-def test_nobody_waits_after_the_lease_for_a_stop_that_can_t_be_asked_for(member: Member) -> None:
+def test_nobody_waits_after_the_lease_for_a_stop_that_can_t_be_asked_for(member: OwnGroups) -> None:
     running(member)
     out: list[Effect] = []
     member.order(NOW, (), (), out)

@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hamgr.core.cluster import Timing
-from hamgr.core.membership import Liveness, Membership
-from hamgr.core.mesh import Mesh, cliques
 from hamgr.core.messages import Heartbeat
+from hamgr.core.peers.membership import Liveness, Membership
+from hamgr.core.peers.mesh import Mesh, cliques
 
 TIMING = Timing(keepalive=1.0, warntime=2.0, deadtime=5.0, initdead=5.0, lease=12.0)
 SETTLE = 4.0

@@ -5,6 +5,7 @@ from __future__ import annotations
 from wholenodes import TIMING, Cluster
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState, LinkSpec, NodeSpec
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
     Effect,
@@ -29,7 +30,7 @@ from hamgr.core.events import (
     Tick,
     Verb,
 )
-from hamgr.core.messages import ClusterState, Echo, Heartbeat, LearnReply, Packet, Stamp
+from hamgr.core.messages import Echo, Heartbeat, LearnReply, Packet
 from hamgr.core.node import Node
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.core.capacity import bundles
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec
-from hamgr.core.hindrance import Candidate
-from hamgr.core.placement import Layout, Placing, Situation
+from hamgr.core.placing.capacity import bundles
+from hamgr.core.placing.hindrance import Candidate
+from hamgr.core.placing.placement import Layout, Placing, Situation
 
 SPEC = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b"), NodeSpec("c")))
 

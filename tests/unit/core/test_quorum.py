@@ -5,9 +5,9 @@ from __future__ import annotations
 from hamgr.core.cluster import ClusterSpec, NodeSpec
 from hamgr.core.electorate import NEVER, Electorate, Electorates
 from hamgr.core.epochs import next_of
-from hamgr.core.membership import Liveness, Peer, microseconds
 from hamgr.core.messages import ArbiterAnswer, Heartbeat
-from hamgr.core.quorum import arbiter_voted, coordinator_lease_basis, member_lease_basis, nodes_behind
+from hamgr.core.peers.membership import Liveness, Peer, microseconds
+from hamgr.core.votes.quorum import arbiter_voted, coordinator_lease_basis, member_lease_basis, nodes_behind
 
 THREE = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b"), NodeSpec("c")))
 WITH_ARBITER = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b")), arbiter=True)

@@ -8,10 +8,10 @@ import pytest
 from wholenodes import TIMING, Cluster
 
 from hamgr.core.cluster import GroupSpec
-from hamgr.core.coordinator import Coordinator
 from hamgr.core.effects import Effect, Fault, Persist, Reply, StandbyRecord
 from hamgr.core.events import OperatorAsked, PersistFailed, Verb
-from hamgr.core.requests import PATIENCE
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.requests.routing import PATIENCE
 
 
 class Asked(Cluster):
@@ -159,7 +159,7 @@ def test_an_answer_that_waits_for_a_record_is_not_lost_with_it() -> None:
     node = Asked().nodes["a"]
     node.outbox.emit(Persist(70, StandbyRecord(True)))
     node.outbox.emit(Reply(5, True, "done"))
-    node.records.note_barriers()
+    node.disk.note_barriers()
     replies = [effect for effect in node.step(6.0, PersistFailed(70, "no space left")) if isinstance(effect, Reply)]
     assert [(reply.request, reply.done) for reply in replies] == [(5, False)]
     assert "no space left" in replies[0].text

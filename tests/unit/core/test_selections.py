@@ -8,7 +8,7 @@ from wholenodes import Cluster
 from hamgr.core.cluster import GroupSpec
 from hamgr.core.effects import FeedWatchdog, Reply
 from hamgr.core.events import OperatorAsked, Verb
-from hamgr.core.quorum import FOREVER
+from hamgr.core.votes.quorum import FOREVER
 
 
 class Asked(Cluster):
@@ -96,9 +96,9 @@ def test_a_group_that_follows_another_is_not_taken_over_alone() -> None:
 
 def test_a_cleanup_names_the_nodes_that_it_left_out() -> None:
     cluster = Asked()
-    cluster.nodes["b"].member.groups["web"].barred = True
-    cluster.nodes["b"].member.groups["web"].failed_at = cluster.now
-    cluster.nodes["b"].member.changed = True
+    cluster.nodes["b"].own_groups.groups["web"].barred = True
+    cluster.nodes["b"].own_groups.groups["web"].failed_at = cluster.now
+    cluster.nodes["b"].own_groups.changed = True
     cluster.run(2)
     text = "failures of web on a are forgotten; it stays away from b: hamgr cleanup web --node b"
     assert cluster.ask("a", Verb.CLEANUP, "a", "web") == Reply(1, True, text)

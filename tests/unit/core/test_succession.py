@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from hamgr.core.cluster import Timing
-from hamgr.core.identity import Life, Succession, succession
-from hamgr.core.membership import Change, Membership, microseconds
-from hamgr.core.messages import Echo, Heartbeat, RosterEntry, Standing
+from hamgr.core.cluster_state import RosterEntry, Standing
+from hamgr.core.messages import Echo, Heartbeat
+from hamgr.core.peers.identity import Life, Succession, succession
+from hamgr.core.peers.membership import Change, Membership, microseconds
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=5.0, lease=3.0)
 ME, MY_LIFE = "a", 100

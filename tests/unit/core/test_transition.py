@@ -6,8 +6,8 @@ import dataclasses
 
 import pytest
 
-from hamgr.core.messages import Standing
-from hamgr.core.transition import CLAUSES, PeerFacts, takeover_verdict
+from hamgr.core.cluster_state import Standing
+from hamgr.core.reign.takeover_rule import CLAUSES, PeerFacts, takeover_verdict
 
 UNKNOWN = PeerFacts(
     node="m",

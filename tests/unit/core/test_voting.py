@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import ClusterSpec, LinkSpec, NodeSpec, Timing
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.durable import Durable
 from hamgr.core.effects import Effect, Persist, Send, VoteRecord
 from hamgr.core.events import PacketReceived, Paused, Persisted, Tick
-from hamgr.core.messages import Body, ClusterState, Echo, Heartbeat, Packet, Stamp, VoteReply, VoteRequest
+from hamgr.core.messages import Body, Echo, Heartbeat, Packet, VoteReply, VoteRequest
 from hamgr.core.node import Node
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=3.0, lease=3.0)
@@ -87,6 +88,6 @@ def test_with_its_vote_a_node_tells_what_is_on_its_way_to_the_disk_before_it() -
     node = one_of_five()
     hears(node, 0.1)
     hears(node, 0.2)
-    node.records.store(ClusterState(Stamp(4, 7)))
+    node.disk.store(ClusterState(Stamp(4, 7)))
     (reply,) = replies(says(node, 0.3, "b", VoteRequest(5)))
     assert (reply.granted, reply.state.stamp) == (True, Stamp(4, 7))

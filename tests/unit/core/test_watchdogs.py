@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Timing
-from hamgr.core.membership import Liveness, Peer
-from hamgr.core.messages import RosterEntry, Stamp, Standing
-from hamgr.core.watchdogs import DOUBT, Watchdogs
+from hamgr.core.cluster_state import RosterEntry, Stamp, Standing
+from hamgr.core.peers.membership import Liveness, Peer
+from hamgr.core.reign.watchdogs import DOUBT, Watchdogs
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=3.0, lease=3.0)
 SPEC = ClusterSpec(

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.effects import FenceRecord, InitialisedRecord, StagedRecord, StandbyRecord, StateRecord, VoteRecord
-from hamgr.core.messages import ClusterState, Stamp
 from hamgr.machine.hardware import Hardware
 from hamgr.state.binding import adopt, bind
 from hamgr.state.store import StateStore, StoreError, initialise

@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 
 from hamgr.arbiter_session.disk import DiskSession
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, ClusterState, Stamp
+from hamgr.core.cluster_state import ClusterState, Stamp
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.disk.device import Device
 from hamgr.disk.making import make
 from hamgr.state.explanation_text import shown

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp
 from hamgr.core.effects import StandbyRecord, StateRecord, TrialRecord
-from hamgr.core.messages import ClusterState, RosterEntry, Stamp
 from hamgr.state.store import StateStore, StoreError
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a file system of its own needs root")

@@ -9,8 +9,8 @@ import pytest
 from hamgr.config.change.switch_config import put_in_place, unwritable
 from hamgr.config.model import Config
 from hamgr.config.toml import digest, parse
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Stamp
 from hamgr.core.effects import StagedRecord, StateRecord
-from hamgr.core.messages import ClusterState, ConfigStamp, Stamp
 from hamgr.state.store import StateStore, StoreError
 
 TEXT = """

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.effects import (
     FenceRecord,
     HistoryRecord,
@@ -23,8 +24,8 @@ from hamgr.core.effects import (
     TrialRecord,
     VoteRecord,
 )
-from hamgr.core.election import UNKNOWN_VOTE
-from hamgr.core.messages import ClusterState, PastFence, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.messages import PastFence
+from hamgr.core.votes.election import UNKNOWN_VOTE
 from hamgr.resources.resource import Surroundings
 from hamgr.resources.start_marks import Mark
 from hamgr.state.store import StateStore, StoreError, Writer, initialise

@@ -6,7 +6,7 @@ import itertools
 
 import pytest
 
-from hamgr.core.messages import Stamp
+from hamgr.core.cluster_state import Stamp
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.disk.records import BLOCK, SLOTS, STATE_BLOCKS, Damaged, blank
 from hamgr.disk.votes import (

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from hamgr.core import messages as core
 from hamgr.core.cluster import GroupState
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, RosterEntry, Shot, Stamp, Standing
 from hamgr.links import convert
 from hamgr.links.codec import MAX_FRAME, Codec, Rejected, RejectReason
 from hamgr.links.counters import Counters
@@ -23,25 +24,25 @@ KEYS = {1: b"k" * 32, 2: b"l" * 40}
 MAC_BYTES = 32
 A_LIFE, B_LIFE = 1 << 32 | 7, 3 << 32 | 9
 
-STATE = core.ClusterState(
-    core.Stamp(4, 2),
+STATE = ClusterState(
+    Stamp(4, 2),
     "a",
     (
-        core.RosterEntry("a", A_LIFE, core.Standing.MEMBER, 12_500, 2**64 - 1),
-        core.RosterEntry("b", B_LIFE, core.Standing.FENCED),
-        core.RosterEntry("c", B_LIFE, core.Standing.LEFT, untold=("worker",)),
+        RosterEntry("a", A_LIFE, Standing.MEMBER, 12_500, 2**64 - 1),
+        RosterEntry("b", B_LIFE, Standing.FENCED),
+        RosterEntry("c", B_LIFE, Standing.LEFT, untold=("worker",)),
     ),
     (("web", "b"),),
     False,
-    core.ConfigStamp(3, "00ff00ff00ff00ff"),
-    core.ConfigStamp(4, "0123456789abcdef", "c"),
+    ConfigStamp(3, "00ff00ff00ff00ff"),
+    ConfigStamp(4, "0123456789abcdef", "c"),
     True,
-    (core.Shot("b", 3599), core.Shot("a", 60, ("web",))),
+    (Shot("b", 3599), Shot("a", 60, ("web",))),
     (("db", "b"),),
 )
 HEARTBEAT = core.Heartbeat(
-    12345678, 4, "a", core.Stamp(4, 2), True, 9, False, (core.Echo("b", B_LIFE, 99),), ("web",), "00ff" * 4, "0f" * 8,
-    3, ("a", "b"), ("a",), 25_000, core.Stamp(4, 1), 2**64 - 1,
+    12345678, 4, "a", Stamp(4, 2), True, 9, False, (core.Echo("b", B_LIFE, 99),), ("web",), "00ff" * 4, "0f" * 8,
+    3, ("a", "b"), ("a",), 25_000, Stamp(4, 1), 2**64 - 1,
 )  # fmt: skip
 BODIES: list[core.Body] = [
     HEARTBEAT,
@@ -81,7 +82,7 @@ BODIES: list[core.Body] = [
         ),
     ),
     core.ArbiterReport(5, 4, "a", True, 5, ("a", "b"), -3, 10, STATE, ("a", "b"), "a", 1.0, 0.2),
-    core.ArbiterAnswer(5, True, 4, "a", 5, "a", core.Stamp(4, 2), "", STATE),
+    core.ArbiterAnswer(5, True, 4, "a", 5, "a", Stamp(4, 2), "", STATE),
 ]
 
 
@@ -328,7 +329,7 @@ def test_a_key_holders_broken_payload_is_a_packet_or_rejected(body: core.Body, d
         st.integers(0, 2**64 - 1),
         st.integers(0, 2**64 - 1),
         st.text(max_size=20),
-        st.builds(core.Stamp, st.integers(0, 2**64 - 1), st.integers(0, 2**64 - 1)),
+        st.builds(Stamp, st.integers(0, 2**64 - 1), st.integers(0, 2**64 - 1)),
         st.booleans(),
         st.integers(0, 2**32 - 1),
         st.booleans(),
@@ -523,7 +524,7 @@ def test_a_report_that_is_repeated_says_its_own_time_and_a_changed_one_what_chan
 
 
 def test_a_large_body_is_not_kept() -> None:
-    roster = tuple(core.RosterEntry(f"{number:0100}", number) for number in range(50))
+    roster = tuple(RosterEntry(f"{number:0100}", number) for number in range(50))
     large = convert.body_out(core.ArbiterReport(5, 4, state=replace(STATE, roster=roster), nodes=("a", "b")))[1]
     before = convert._report_of.cache_info().misses, convert._state_of.cache_info().misses
     assert large.ByteSize() > convert.LARGE

@@ -1,0 +1,190 @@
+"""Heartbeats: what a node says each keepalive, and what it makes of those it hears."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hamgr.core.cluster_state import Stamp
+from hamgr.core.effects import Kind, Send
+from hamgr.core.leaving import Leaving
+from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.disk import Disk
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.own_groups import OwnGroups
+from hamgr.core.local.staged_configs import StagedConfigs
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.messages import Heartbeat
+from hamgr.core.peers.delivery import Delivery
+from hamgr.core.peers.membership import Change, Changed, Membership, Peer, microseconds
+from hamgr.core.peers.mesh import Mesh
+from hamgr.core.status import runs_another
+from hamgr.core.votes.arbitration import Arbitration
+from hamgr.core.votes.doubles import Doubles
+from hamgr.core.votes.election import Election
+from hamgr.core.votes.leadership import Leadership
+from hamgr.core.votes.leases import Leases
+
+
+@dataclass(eq=False, repr=False)
+class Heartbeats:
+    """The heartbeats of one node."""
+
+    _me: ThisNode
+    _outbox: Outbox
+    _agenda: Agenda
+    _disk: Disk
+    _election: Election
+    _own_groups: OwnGroups
+    _membership: Membership
+    _mesh: Mesh
+    _delivery: Delivery
+    _leadership: Leadership
+    _staged: StagedConfigs
+    _arbitration: Arbitration
+    _doubles: Doubles
+    _leaving: Leaving
+    _leases: Leases
+
+    def __post_init__(self) -> None:
+        self.said_load = 0
+        """What we run, as we said last. Of two nodes who runs more shoots first: both must know who that is."""
+
+    def heard(self, now: float, link: str, peer: Peer, incarnation: int, beat: Heartbeat) -> None:
+        """Take in a heartbeat; who leads, and in which epoch, is learned from it."""
+        before = peer.heartbeat
+        self.changes(now, self._membership.heartbeat(now, link, peer.name, incarnation, beat))
+        if peer.heartbeat is not beat or not peer.heard:
+            return  # whoever does not hear us leads us nowhere
+        if before is None or _substance(before) != _substance(beat):
+            self._agenda.decide_anew()
+            self._mesh.look_again()
+        if (before is None or before.config != beat.config) and runs_another(self._me.config, beat.config):
+            text = (
+                f"{peer.name} runs another configuration file than {self._me.name}: what they do may not fit together"
+            )
+            self._outbox.tell(Kind.WARNING, text, peer.name, own=self._me.config, other=beat.config)
+        election = self._election
+        declares = beat.coordinator == peer.name
+        if declares and beat.epoch >= election.epoch:
+            if self._leadership.coordinator is not None and beat.epoch == election.epoch:
+                self._two_coordinators(peer.name, beat.epoch)
+            else:
+                self._leadership.follow(peer.name, beat.epoch)
+        elif beat.initialised and beat.epoch > election.epoch:
+            if beat.coordinator or election.following in ("", self._me.name, peer.name):
+                self._leadership.later_epoch(now, beat.epoch)
+            # Else it only stands, or stood: that takes us from no coordinator. Ours hears it too, or it can't join.
+        elif election.following == peer.name and not declares:
+            self._leadership.lose(now)
+
+    def _two_coordinators(self, other: str, epoch: int) -> None:
+        """Votes were forged or forgotten (a store was put back from a backup, say). Neither goes on with this epoch."""
+        self._outbox.tell(
+            Kind.WARNING,
+            f"{other} claims to be coordinator of epoch {epoch} as well as {self._me.name}:"
+            " a record of votes was lost or"
+            " put back; a new epoch is voted",
+            other,
+        )
+        self._leadership.later_epoch(self._outbox.now, epoch + 1)
+
+    def changes(self, now: float, changes: list[Changed]) -> None:
+        """Tell what became of peers and links, and draw the conclusions."""
+        for changed in changes:
+            name = changed.node
+            match changed.change:
+                case Change.CANDIDATE:
+                    self._send_to(now, name)
+                    continue
+                case Change.DOUBLE | Change.STRANGE:
+                    self._doubles.found(changed.change, name)
+                    continue
+                case Change.UP:
+                    self._leaving.heard.pop(name, None)
+                    self._doubles.is_up(name)
+                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
+                    self._agenda.beat_soon()
+                case Change.RESTARTED:
+                    self._leaving.heard.pop(name, None)
+                    self._election.forget_vote(name)
+                    self._outbox.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
+                    self._agenda.beat_soon()
+                    if self._election.following == name:
+                        self._leadership.lose(now)
+                case Change.SUSPECTED:
+                    why = f"nothing heard for {changed.silent_for * 1000:.0f} ms"
+                    if changed.cut_off:
+                        why = f"no own link leads to it: {'; '.join(self._membership.own_down.values())}"
+                    text = f"{name} is suspected: {why}"
+                    self._outbox.tell(Kind.NODE_SUSPECTED, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
+                case Change.TRUSTED:
+                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard again", name)
+                case Change.DEAD:
+                    why = "it does not hear us" if changed.deaf else "no link hears it"
+                    text = f"{name} is dead: {why} for {changed.silent_for * 1000:.0f} ms"
+                    self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
+                    self._election.forget_vote(name)
+                    self._agenda.beat_soon()
+                    if self._election.following == name:
+                        self._leadership.lose(now)
+                case Change.LINK_UP:
+                    self._outbox.tell(Kind.LINK_UP, f"link {changed.link} to {name} works", name, link=changed.link)
+                    continue
+                case Change.LINK_DOWN:
+                    silent = f"{changed.silent_for * 1000:.0f} ms"
+                    text = f"link {changed.link} to {name} is down: nothing heard for {silent}"
+                    self._outbox.tell(Kind.LINK_DOWN, text, name, link=changed.link)
+                    continue
+            self._agenda.decide_anew()
+            self._mesh.look_again()
+
+    def send(self, now: float) -> None:
+        """Say to everybody that we live, and to the arbiter."""
+        self._agenda.beats = False
+        if self._leaving.until is not None:
+            return
+        beat = self._make(now)
+        self.said_load = beat.load
+        for name in self._membership.peers:
+            self._send(now, name, beat)
+        self._arbitration.report(now)
+
+    def _send(self, now: float, name: str, beat: Heartbeat) -> None:
+        for life in self._membership.addressees(now, name):
+            self._outbox.at_once(Send(name, life, beat, self._delivery.announced(name, life)))
+
+    def _send_to(self, now: float, name: str) -> None:
+        if self._leaving.until is None:
+            self._send(now, name, self._make(now))
+
+    def _make(self, now: float) -> Heartbeat:
+        hears = (self._me.name, *self._membership.alive())
+        following = self._election.following
+        if self._leadership.coordinator is not None and now >= self._leases.until:
+            following = ""
+        return Heartbeat(
+            sent_us=microseconds(now),
+            epoch=self._election.epoch,
+            coordinator=following,
+            stored=self._disk.state.stamp,
+            initialised=self._election.initialised,
+            load=self._own_groups.load,
+            leaving=self._leaving.began,
+            echoes=self._membership.echoes(),
+            running=self._own_groups.running,
+            config=self._me.config,
+            staged=self._staged.said(),
+            applied=self._staged.applied,
+            settled=self._leadership.coordinator.settled if self._leadership.coordinator is not None else Stamp(),
+            hears=() if self._mesh.small else hears,
+            mesh=() if self._mesh.small or len(self._mesh.best) == len(hears) else tuple(sorted(self._mesh.best)),
+            reset_ms=self._leases.reset_ms,
+            machine=self._me.machine,
+        )
+
+
+def _substance(beat: Heartbeat) -> tuple[object, ...]:
+    """What of a heartbeat decisions depend on, beyond that it came."""
+    pushed = (beat.staged, beat.applied)
+    others = (beat.hears, beat.mesh)
+    return (beat.epoch, beat.coordinator, beat.stored, beat.initialised, beat.leaving, beat.reset_ms, pushed, others)

@@ -1,0 +1,1 @@
+"""Where groups run: functions of values."""

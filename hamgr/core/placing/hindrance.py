@@ -1,0 +1,76 @@
+"""Whether a node can run a group, and if not, why: the one answer, which everybody gives who is asked.
+
+Placement goes by it, operators' requests are refused with it, and the status explains with it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+
+from hamgr.core.cluster import GroupSpec, GroupState
+from hamgr.core.messages import GroupReport
+from hamgr.core.placing.capacity import Room
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A member of the view, as far as it matters for what it can run. idle: why it runs no group at all now, "" if it
+    may. refused: group -> why that one can't run there now. doubtful: the groups that failed there, and have not been
+    seen to work since: it can run them, when no other node can. health: its ping score, as far as it counts now."""
+
+    name: str
+    idle: str = ""
+    refused: Mapping[str, str] = field(default_factory=dict)
+    health: int = 0
+    doubtful: frozenset[str] = frozenset()
+
+
+def hindrance(
+    group: GroupSpec, node: str, candidate: Candidate | None, targets: Mapping[str, str], room: Room | None = None
+) -> str:
+    """Why this node can't run the group, in a sentence; "" if it can.
+
+    candidate: what is known of the node; None if it is not in the view. targets: where the groups shall run that this
+    one looks at; one that is not named there does not matter. room: what is left beside others; None if that does not
+    matter.
+    """
+    if group.nodes and node not in group.nodes:
+        return f"{node} is none of its nodes"
+    if candidate is None:
+        return f"{node} is not in the view"
+    if candidate.idle:
+        return candidate.idle
+    if elsewhere := [leader for leader in group.together_with if targets.get(leader, node) != node]:
+        return f"it runs with {' and '.join(elsewhere)}, not on {node}"
+    if beside := [other for other in group.apart_from if targets.get(other) == node]:
+        return f"it never runs beside {' and '.join(beside)} on {node}"
+    return candidate.refused.get(group.name, "") or (room.lacks(group, node) if room is not None else "")
+
+
+def resting(node: str, standby: bool, unfit: str) -> str:
+    """Why a node runs no group at all, by what it says of itself; "" if it may."""
+    if standby:
+        return f"{node} is on standby (hamgr online {node})"
+    return f"{node} can't run anything: {unfit}" if unfit else ""
+
+
+def refusals(node: str, reports: Iterable[GroupReport], held: Collection[str], waiting: str = "") -> dict[str, str]:
+    """The groups that can't run on a node now, by what it says of them, with the reason. held: the groups that any node
+    has. waiting: why the node is given nothing that runs elsewhere for now.
+
+    What runs there, or is being started, is not moved because something is not ready: the start itself says whether it
+    can. And a group that runs nowhere may wait for a node that is about to be ready.
+    """
+    found = {}
+    for report in reports:
+        name = report.group
+        if report.barred:
+            found[name] = f"{name} failed on {node} too often (hamgr cleanup {name} --node {node})"
+        elif report.state is not GroupState.STOPPED:
+            continue
+        elif waiting and name in held:
+            found[name] = waiting
+        elif report.unready and (name in held or not report.soon):
+            found[name] = f"{node} is not ready for it: {report.unready}"
+    return found

@@ -1,0 +1,1 @@
+"""What the coordinator of one epoch knows and decides."""

@@ -1,0 +1,45 @@
+"""Where and when each group failed last, and what its service said: a part of the cluster state, so that every node can
+tell it, whoever is coordinator, until an operator says `hamgr cleanup`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from hamgr.core.cluster_state import Failure
+from hamgr.core.messages import GroupReport
+
+KEPT = 20
+"""Failures that the cluster state holds, and that a node reports: the newest. Both must fit into a packet."""
+
+LONGEST = 200
+"""Characters of a service's words."""
+
+
+class Failures:
+    """The failures that one coordinator knows of."""
+
+    def __init__(self, inherited: Collection[Failure], groups: Collection[str], nodes: Collection[str]) -> None:
+        self._known = {(one.group, one.node): one for one in inherited if one.group in groups and one.node in nodes}
+        self._forgotten: set[Failure] = set()
+        """A report that was on its way when they were forgotten may still tell of them."""
+
+    def told(self, node: str, reports: Collection[GroupReport]) -> None:
+        """A node has reported its groups. One that says nothing may have been restarted."""
+        for report in reports:
+            if report.failure:
+                one = Failure(report.group, node, report.failed_at, report.failure)
+                if one not in self._forgotten:
+                    self._known[one.group, node] = one
+
+    def forget(self, group: str, node: str) -> bool:
+        """An operator has mended it (every group, if none is named). Was there anything to forget?"""
+        found = [one for one in self._known.values() if one.node == node and group in ("", one.group)]
+        for one in found:
+            del self._known[one.group, one.node]
+            self._forgotten.add(one)
+        return bool(found)
+
+    def stamped(self) -> tuple[Failure, ...]:
+        """For the cluster state."""
+        newest = sorted(self._known.values(), key=lambda one: (one.at, one.group, one.node))
+        return tuple(newest[-KEPT:])

@@ -1,0 +1,153 @@
+"""What an operator's wish would do to the groups: a round of placement, tried before anything is moved.
+
+A wish that would move nothing is refused with the reason, and one that would stop a group for good says so.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING
+
+from hamgr.core.cluster import GroupSpec, Mode
+from hamgr.core.placing.hindrance import Candidate
+from hamgr.core.placing.placement import Placing, Situation, candidates_of
+
+if TYPE_CHECKING:
+    from hamgr.core.reign.coordinator import Coordinator
+
+
+def stopped_by_standby(coordinator: Coordinator, node: str) -> dict[str, str]:
+    """The groups that run now, and would run nowhere if this node went on standby: each with the reason."""
+    now = coordinator.situation()
+    candidates = dict(now.candidates)
+    candidates[node] = dataclasses.replace(candidates[node], idle=f"{node} is on standby")
+    before = _tried(coordinator, now)
+    after = _tried(coordinator, dataclasses.replace(now, candidates=candidates))
+    if restarted := _restarted(coordinator, after):
+        candidates = {name: _without(coordinator, one, restarted) for name, one in candidates.items()}
+        after = _tried(coordinator, dataclasses.replace(now, candidates=candidates))
+    found: dict[str, str] = {}
+    for group in after.turns():
+        name = group.name
+        if not coordinator.owner(name) or not before.targets[name]:
+            continue
+        if not after.targets[name]:
+            found[name] = _nobody_else(coordinator, after, group, node)
+        elif gone := [leader for leader in group.after if leader in found]:
+            found[name] = f"it runs after {' and '.join(gone)}"
+    return found
+
+
+def _restarted(coordinator: Coordinator, after: Placing) -> set[str]:
+    """The groups that run, and start anew because one that they run after moves."""
+    found: set[str] = set()
+    for group in after.turns():
+        moved = any(leader in found or after.targets[leader] != coordinator.owner(leader) for leader in group.after)
+        if moved and coordinator.owner(group.name):
+            found.add(group.name)
+    return found
+
+
+def _without(coordinator: Coordinator, candidate: Candidate, groups: Collection[str]) -> Candidate:
+    """This node, without those of the groups that it could not start: what runs needs less than a start."""
+    reports = coordinator.members[candidate.name].groups
+    unready = {name: reports[name].unready for name in groups if name in reports and reports[name].unready}
+    refused = {name: f"{candidate.name} is not ready for it: {why}" for name, why in unready.items()}
+    return dataclasses.replace(candidate, refused={**refused, **candidate.refused})
+
+
+def given_up(coordinator: Coordinator, node: str, groups: Collection[str]) -> tuple[dict[str, str], dict[str, str]]:
+    """Where these groups would go if this node did not run them any more, and why the others can't."""
+    now = coordinator.situation()
+    candidates = dict(now.candidates)
+    here = candidates[node]
+    refused = {**here.refused, **dict.fromkeys(groups, f"{node} gives it up")}
+    candidates[node] = dataclasses.replace(here, refused=refused)
+    pins = {group: wanted for group, wanted in now.pins.items() if group not in groups}
+    after = _tried(coordinator, dataclasses.replace(now, candidates=candidates, pins=pins))
+    moves = {name: after.targets[name] for name in groups if after.targets[name]}
+    stuck = {
+        name: _nobody_else(coordinator, after, coordinator.spec.group(name), node)
+        for name in groups
+        if name not in moves
+    }
+    return moves, stuck
+
+
+def kept_from(coordinator: Coordinator, node: str, groups: Collection[str]) -> dict[str, str]:
+    """Why those of these groups that would not come to this node, though an operator wants them there, don't."""
+    now = coordinator.situation()
+    after = _tried(coordinator, dataclasses.replace(now, pins={**now.pins, **dict.fromkeys(groups, node)}))
+    return {
+        name: after.hindrance(coordinator.spec.group(name), node) or f"{node} is kept for others"
+        for name in groups
+        if after.targets[name] != node
+    }
+
+
+def without_reserve(coordinator: Coordinator) -> dict[str, str]:
+    """The groups that no other node could run if their own died now: each with the reason. One that has a single node
+    was never meant to go on.
+
+    Asked again and again, so it does not try a round of placement: those that would move are placed one after the
+    other beside the others, which stay.
+    """
+    now = coordinator.situation()
+    found: dict[str, str] = {}
+    for dead in sorted(set(now.owners.values())):
+        others = {name: node for name, node in now.owners.items() if node != dead}
+        placing = coordinator.placing_with(dataclasses.replace(now, owners=others), {}, {})
+        for name, node in others.items():
+            placing.settle(name, node)
+        for group in placing.turns():
+            nodes = [node for node in candidates_of(coordinator.spec, group) if node != dead]
+            if now.owners.get(group.name) != dead or not nodes or not group.enabled:
+                continue
+            reasons = []
+            for node in nodes:
+                reason = placing.hindrance(group, node)
+                if not reason:
+                    placing.settle(group.name, node)
+                    break
+                reasons.append(reason)
+            else:
+                found[group.name] = ", ".join(reasons)
+    return found
+
+
+MOST_NAMED = 5
+"""Groups that an answer names; of more it says how many they are."""
+
+
+def in_words(reasons: Mapping[str, str]) -> str:
+    """Groups with their reasons."""
+    named = [f"{group}: {why}" for group, why in list(reasons.items())[:MOST_NAMED]]
+    more = [f"and {len(reasons) - MOST_NAMED} more groups"] if len(reasons) > MOST_NAMED else []
+    return "; ".join(named + more)
+
+
+def _tried(coordinator: Coordinator, situation: Situation) -> Placing:
+    """Where all groups would get their nodes then."""
+    placing = coordinator.placing_with(situation, dict(coordinator.targets), dict(coordinator.rebalancing.under_way))
+    for group in placing.turns():
+        placing.settle(group.name, _after_asking(coordinator, placing, group))
+    return placing
+
+
+def _after_asking(coordinator: Coordinator, placing: Placing, group: GroupSpec) -> str:
+    """A group that is not moved without a human's word stays where it is, be it nowhere."""
+    name, target = group.name, placing.choose(group)
+    pins: Mapping[str, str] = placing.situation.pins
+    if target in ("", pins.get(name)):
+        return target
+    if name in coordinator.approvals.questions:
+        return ""
+    owner = placing.situation.owners.get(name, "")
+    return owner if group.mode is not Mode.AUTOMATIC and owner in placing.able(group) else target
+
+
+def _nobody_else(coordinator: Coordinator, placing: Placing, group: GroupSpec, node: str) -> str:
+    others = [name for name in candidates_of(coordinator.spec, group) if name != node]
+    reasons = [placing.hindrance(group, name) or f"{name} is kept for others" for name in others]
+    return ", ".join(reasons) or f"{node} is its only node"

@@ -1,0 +1,35 @@
+"""The view of a coordinator as its own node carries it: to its disk, and to every member."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hamgr.core.local.disk import Disk
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.messages import ViewUpdate
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.votes.catchup import CatchUp
+from hamgr.core.votes.leases import Leases
+
+
+@dataclass(eq=False, repr=False)
+class Replication:
+    _me: ThisNode
+    _outbox: Outbox
+    _disk: Disk
+    _catchup: CatchUp
+    _leases: Leases
+
+    def renew(self, coordinator: Coordinator) -> None:
+        """Take in who came and went; a new cluster state goes to our disk and to every member."""
+        coordinator.own_stored, coordinator.own_reset_ms = self._disk.state.stamp, self._leases.reset_ms
+        coordinator.own_outdated = self._catchup.outdated(coordinator.config)
+        news = coordinator.update_view(self._outbox.now, self._outbox.prompt)
+        if coordinator.alone:
+            return
+        if news:
+            self._disk.store(coordinator.state)
+        for name in coordinator.members if news else coordinator.joined:
+            if name != self._me.name:
+                self._outbox.send(name, ViewUpdate(coordinator.state))

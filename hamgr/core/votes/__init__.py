@@ -1,0 +1,1 @@
+"""Who leads: epochs, candidates, the arbiter's vote, leases."""
