@@ -6,7 +6,7 @@ import argparse
 import sys
 from contextlib import closing
 
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
 from hamgr.machine import typed_name
 
 

@@ -7,7 +7,7 @@ import json
 import sys
 
 from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-from hamgr.cli.commands import DONE, FAILED, socket_path
+from hamgr.cli.invocation import DONE, FAILED, socket_path
 from hamgr.v1 import admin_pb2 as pb
 
 

@@ -7,7 +7,7 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load, socket_path, tell_answer
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load, socket_path, tell_answer
 from hamgr.machine import typed_name
 
 if TYPE_CHECKING:

@@ -116,7 +116,7 @@ def _ask(quiet: bool) -> Cluster | None:
     """What the daemon here says; None, and why on standard error, when it does not run."""
     from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
-    from hamgr.cli.commands import socket_path
+    from hamgr.cli.invocation import socket_path
     from hamgr.v1 import admin_pb2 as pb
 
     try:
@@ -258,7 +258,7 @@ def _config_path() -> Path:
 
 def parameter(path: Path, name: str) -> str | None:
     """A word of ha.cf as it is written there, else what the configuration comes to; None for what is not set."""
-    from hamgr.cli.commands import load
+    from hamgr.cli.invocation import load
     from hamgr.config.durations import show
 
     if name == "hbversion":

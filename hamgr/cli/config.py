@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, socket_path, tell_answer
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path, tell_answer
 from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:

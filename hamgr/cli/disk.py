@@ -9,7 +9,7 @@ import time
 from datetime import datetime
 from typing import Any
 
-from hamgr.cli.commands import DONE, FAILED, config_path, load
+from hamgr.cli.invocation import DONE, FAILED, config_path, load
 from hamgr.config import durations
 from hamgr.disk.device import Device, DeviceError, voting_header
 from hamgr.disk.making import make, renew_votes

@@ -73,7 +73,7 @@ def peer_of(environment: Mapping[str, str]) -> str:
 def _ask(args: argparse.Namespace, resource: str, peer: str) -> tuple[Answer, str]:
     """What hamgrd knows of the peer."""
     from hamgr.cli.client import NotAnswering, admin
-    from hamgr.cli.commands import socket_path
+    from hamgr.cli.invocation import socket_path
     from hamgr.config.problems import ConfigError
     from hamgr.v1 import admin_pb2 as pb
 

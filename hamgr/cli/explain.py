@@ -6,7 +6,7 @@ import argparse
 import json
 import sys
 
-from hamgr.cli.commands import DONE, FAILED, socket_path
+from hamgr.cli.invocation import DONE, FAILED, socket_path
 
 
 def explain(args: argparse.Namespace) -> int:

@@ -8,7 +8,7 @@ import time
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from hamgr.cli.commands import DONE, socket_path
+from hamgr.cli.invocation import DONE, socket_path
 
 if TYPE_CHECKING:
     from hamgr.core.messages import PastFence

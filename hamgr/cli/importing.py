@@ -7,7 +7,7 @@ import os
 import sys
 from pathlib import Path
 
-from hamgr.cli.commands import DONE, FAILED
+from hamgr.cli.invocation import DONE, FAILED
 from hamgr.config.linuxha.build import AUTHKEYS, config_of
 from hamgr.config.linuxha.draft import Draft, nowhere
 from hamgr.config.linuxha.this_machine import this_machine

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
 from hamgr.config.addresses import check_node_name, split_port
 from hamgr.config.model import DEFAULT_ARBITER_TLS_PORT, DEFAULT_CONFIG
 from hamgr.config.problems import ConfigError

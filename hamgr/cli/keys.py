@@ -11,7 +11,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, places, socket_path
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, places, socket_path
 from hamgr.links.keyfile import KeyChangeError, activate_key, add_key, read_keys, retire_key, write_key_file
 from hamgr.links.keys import KeyFileError, parse_number
 from hamgr.links.seal import Method

@@ -8,7 +8,7 @@ import sys
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from hamgr.cli.commands import DONE, FAILED, USAGE
+from hamgr.cli.invocation import DONE, FAILED, USAGE
 
 if TYPE_CHECKING:
     from hamgr.resources.ocf.metadata import Metadata

@@ -22,7 +22,7 @@ _HEADER = ("PEER", "LINK", "STATE", "HEARD", "LOSS", "ROUND TRIP", "JITTER", "IN
 
 
 def links(args: argparse.Namespace) -> int:
-    from hamgr.cli.commands import DONE, socket_path
+    from hamgr.cli.invocation import DONE, socket_path
 
     with admin(socket_path(args)) as stub:
         while True:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from hamgr.cli.commands import DONE, FAILED
+from hamgr.cli.invocation import DONE, FAILED
 from hamgr.cli.main import main as hamgr
 from hamgr.core.cluster import SELECTIONS
 

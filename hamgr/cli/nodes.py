@@ -7,8 +7,8 @@ import difflib
 import sys
 
 from hamgr.cli.client import STATUS_TIMEOUT, admin
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, socket_path
 from hamgr.cli.config import push
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path
 from hamgr.config.toml import digest
 from hamgr.v1 import admin_pb2 as pb
 

@@ -8,7 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from hamgr.cli.commands import DONE, FAILED, USAGE, socket_path
+from hamgr.cli.invocation import DONE, FAILED, USAGE, socket_path
 from hamgr.machine.typed_name import confirms
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
 from hamgr.machine import typed_name
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from hamgr.cli.commands import DONE, FAILED, USAGE
+from hamgr.cli.invocation import DONE, FAILED, USAGE
 from hamgr.config.addresses import check_node_name
 from hamgr.links.issuing import (
     Secret,

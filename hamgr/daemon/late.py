@@ -51,7 +51,8 @@ class Late:
         config, host, links, writer = early.config, early.host, early.links, early.writer
         node, name = host.node, host.node.name
         self._early = early
-        warn = functools.partial(host.group_told, "", Kind.WARNING)
+        tell = functools.partial(host.group_told, "")
+        warn = functools.partial(tell, Kind.WARNING)
 
         self.drbd = DrbdPeerHandler(name, host.status, links)
         self.inquiries = InquiryHandler(name, host.status, links, host.balance)
@@ -84,15 +85,13 @@ class Late:
         )
 
         self.checks = _health_checks(config, early.health)
-        self.routes = KeptRoutes(
-            [route for route in config.routes if route.node == name], functools.partial(host.group_told, "")
-        )
+        self.routes = KeptRoutes([route for route in config.routes if route.node == name], tell)
 
         self._links_handler = LinksHandler(host.status, links, host.lateness, early.pinger, self.checks)
         self.keys = KeysHandler(host.status, early.codec, config.key_file, with_arbiter=identity is None)
         self.alerts = Alerts(config, name, lambda: node.election.following, warn)
         host.alert_faults = self.alerts.faults
-        self.readiness = Readiness(config, host, links, writer, early.codec, functools.partial(host.group_told, ""))
+        self.readiness = Readiness(config, node, self.devices.status, links, writer, early.codec, tell)
         host.unready = self.readiness.added
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,

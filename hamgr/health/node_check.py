@@ -94,8 +94,8 @@ def _faulty(found: Iterable[Problem]) -> tuple[str, ...]:
 
 def _after_asking(config: Config, node: str, left_out: tuple[str, ...]) -> list[Problem]:
     """What agents object to, and a disk that is an arbiter. left_out: beginnings of keys that are not looked at."""
-    from hamgr.cli import arbiter_disk
     from hamgr.fencing.examine import examine
+    from hamgr.health import arbiter_disk
     from hamgr.resources.kinds import RESOURCE_KINDS
 
     found = [*examine_local(config, node, RESOURCE_KINDS, examine), *arbiter_disk.problems(config, node)]

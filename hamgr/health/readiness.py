@@ -17,14 +17,14 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from hamgr.admin.peers import Links
 from hamgr.config.model import Config
 from hamgr.core.effects import Kind, TrialRecord
 from hamgr.core.messages import FenceNews, Packet
-from hamgr.core.status import Status
+from hamgr.core.node import Node
+from hamgr.core.status import FenceDeviceStatus, Status
 from hamgr.fencing.process import AgentNotRun, run_process
-from hamgr.host import Host
 from hamgr.links.codec import Codec
+from hamgr.links.transport import Transport
 from hamgr.state.store import Writer
 
 log = logging.getLogger(__name__)
@@ -69,16 +69,18 @@ class Readiness:
     def __init__(
         self,
         config: Config,
-        host: Host,
-        links: Links,
+        node: Node,
+        devices: Callable[[], tuple[FenceDeviceStatus, ...]],
+        links: Transport,
         writer: Writer,
         codec: Codec,
         tell: Callable[[Kind, str], None],
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._config = config
-        self._host = host
-        self._node = host.node.name
+        self._node = node
+        self._devices = devices
+        self._name = node.name
         self._links = links
         self._writer = writer
         self._codec = codec
@@ -120,13 +122,13 @@ class Readiness:
         }
         own = self._told()
         nodes = [
-            replace(node, unready=own if node.name == self._node else said[node.name].unready or ())
-            if node.name == self._node or node.name in said
+            replace(node, unready=own if node.name == self._name else said[node.name].unready or ())
+            if node.name == self._name or node.name in said
             else node
             for node in status.nodes
         ]
         leader = said.get(status.coordinator)
-        alone = self._host.node.without_reserve() or (dict(leader.without_reserve) if leader is not None else {})
+        alone = self._node.without_reserve() or (dict(leader.without_reserve) if leader is not None else {})
         return replace(status, nodes=tuple(nodes), without_reserve=alone)
 
     def takes(self, packet: Packet) -> bool:
@@ -164,17 +166,17 @@ class Readiness:
     def _found(self, now: Mapping[str, str]) -> None:
         before, self._faults = self._faults, dict(now)
         for key in [key for key in now if key not in before]:
-            self._tell(Kind.NOT_READY, f"{self._node} is not ready to take over: {key}: {now[key]}")
+            self._tell(Kind.NOT_READY, f"{self._name} is not ready to take over: {key}: {now[key]}")
         if gone := sorted(before.keys() - now.keys()):
-            rest = f"; still to be mended: {', '.join(now)}" if now else f"; {self._node} is ready to take over"
-            self._tell(Kind.READY, f"mended on {self._node}: {', '.join(gone)}{rest}")
+            rest = f"; still to be mended: {', '.join(now)}" if now else f"; {self._name} is ready to take over"
+            self._tell(Kind.READY, f"mended on {self._name}: {', '.join(gone)}{rest}")
         if now.keys() != before.keys():
             self._send()
 
     def _send(self) -> None:
         """Also that nothing is wrong any more; a node that never had anything to say is silent."""
-        alone = list(self._host.node.without_reserve().items())
-        devices = [f"fence device {one.name}: {one.detail}" for one in self._host.fence_devices() if not one.good]
+        alone = list(self._node.without_reserve().items())
+        devices = [f"fence device {one.name}: {one.detail}" for one in self._devices() if not one.good]
         told = [*self._told(), *devices]
         self._had_any |= bool(told or alone)
         if not self._had_any:
@@ -183,7 +185,7 @@ class Readiness:
         if len(told) > MOST:
             said.append(f"and {len(told) - MOST} more: see `hamgr status` there")
         news = FenceNews((), (), tuple(said), tuple((group, _short(why)) for group, why in alone[:MOST]))
-        heard = {peer.name: peer.incarnation for peer in self._host.node.membership.peers.values() if peer.heard}
+        heard = {peer.name: peer.incarnation for peer in self._node.membership.peers.values() if peer.heard}
         now = self._clock()
         if (news, heard) == self._sent and now < self._sent_at + REPEAT:
             return
@@ -201,7 +203,7 @@ class Readiness:
 
         The core is not told: it would have this node's groups move, and they run well without the disk.
         """
-        known = self._host.node.disk.failure
+        known = self._node.disk.failure
         if known:
             return known if DISK in self._faults else ""
         if self._writing is None or self._writing.done():
@@ -217,7 +219,7 @@ class Readiness:
         if self._hung is not None and not self._hung.done():
             others = {key: text for key, text in self._faults.items() if key != DISK}
             return {**others, MACHINE: "a look at its files hangs: a disk or a network file system does not answer"}
-        facts = (self._config, self._node, self._codec.keys[self._codec.active].print())
+        facts = (self._config, self._name, self._codec.keys[self._codec.active].print())
         command = ["nice", "-n", "19", sys.executable, "-m", "hamgr.health.node_check"]
         try:
             ended = await run_process(command, base64.b64encode(pickle.dumps(facts)).decode(), PATIENCE)

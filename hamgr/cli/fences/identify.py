@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli.commands import DONE, FAILED, USAGE
+from hamgr.cli.invocation import DONE, FAILED, USAGE
 from hamgr.config import known_agents
 from hamgr.config.table import either
 from hamgr.fencing.runner import FenceRunner

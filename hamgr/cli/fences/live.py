@@ -18,7 +18,7 @@ import grpc
 
 from hamgr.admin.convert import event_from_proto, status_from_proto
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
-from hamgr.cli.commands import DONE, FAILED, USAGE
+from hamgr.cli.invocation import DONE, FAILED, USAGE
 from hamgr.config.table import either
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Kind

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from hamgr import __version__
 from hamgr.cli import words
-from hamgr.cli.commands import DONE, FAILED, USAGE, config_path, load
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config

@@ -55,15 +55,15 @@ class Side:
         self.alone: dict[str, str] = {}
         self.node = SimpleNamespace(
             name=name,
-            records=SimpleNamespace(failure=""),
+            disk=SimpleNamespace(failure=""),
             membership=SimpleNamespace(peers=peers),
             without_reserve=lambda: self.alone,
         )
-        self.fence_devices = tuple
         codec = Codec("t", name, load_keys(directory / "key").keys, 1, 1)
         config = load(path, RESOURCE_KINDS)
-        host: Any = self
-        self.readiness = Readiness(config, host, self, writer, codec, lambda *event: self.told.append(event))
+        self.readiness = Readiness(
+            config, self.node, tuple, self, writer, codec, lambda *event: self.told.append(event)
+        )
 
     def status(self) -> Status:
         nodes = tuple(NodeStatus(name, "self" if name == self.name else "online", 1, False) for name in "ab")

@@ -1,0 +1,61 @@
+"""`hamgr status` and `hamgr watch`: how the cluster is, and what happens in it."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+
+from hamgr.cli.invocation import DONE, FAILED, socket_path
+
+NO_ANSWER = 2
+"""Of `status --check`."""
+
+
+def status(args: argparse.Namespace) -> int:
+    from hamgr.admin.convert import status_from_proto
+    from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
+    from hamgr.cli.render import is_well, render
+    from hamgr.v1 import admin_pb2 as pb
+
+    try:
+        with admin(socket_path(args)) as stub:
+            found = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    except NotAnswering as error:
+        if not args.check:
+            raise
+        # Monitoring reads standard output; what reads JSON there finds nothing.
+        print(f"no answer: {error}", file=sys.stderr if args.json else sys.stdout)
+        return NO_ANSWER
+    if args.json:
+        from dataclasses import asdict
+
+        print(json.dumps(asdict(found), default=lambda state: state.value))
+    elif args.check:
+        print(render(found).partition("\n")[0])
+    else:
+        dull = os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
+        colour = sys.stdout.isatty() and not dull
+        sys.stdout.write(render(found, colour))
+    return FAILED if args.check and not is_well(found) else DONE
+
+
+def watch(args: argparse.Namespace) -> int:
+    from hamgr.admin.convert import event_from_proto
+    from hamgr.cli.client import admin
+    from hamgr.cli.render import event_line
+    from hamgr.v1 import admin_pb2 as pb
+
+    with admin(socket_path(args)) as stub:
+        for proto in stub.Watch(pb.WatchRequest(past=args.past, follow=not args.no_follow)):
+            event = event_from_proto(proto)
+            said = event.announce
+            if args.json:
+                shown: dict[str, object] = {"number": event.number, "time": event.time, "monotonic": event.monotonic}
+                shown |= {"reporter": event.reporter, "kind": said.kind.value, "node": said.node}
+                shown |= {"group": said.group, "link": said.link, "text": said.text, "facts": said.facts}
+                print(json.dumps(shown), flush=True)
+            else:
+                print(event_line(event.time, event.reporter, said), flush=True)
+    return DONE
