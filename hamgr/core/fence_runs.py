@@ -13,7 +13,7 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.peers.membership import Membership, microseconds
 from hamgr.core.reign.coordinator import Coordinator
-from hamgr.core.reign.fence_plans import Plan, PlanState, too_slow
+from hamgr.core.reign.fence_plans import Plan, too_slow
 from hamgr.core.replication import Replication
 from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
@@ -39,10 +39,8 @@ class FenceRuns:
 
     def run(self, now: float, coordinator: Coordinator) -> None:
         """Begin what is due, and ask what a human must be asked."""
-        for plan in coordinator.fence_plans.open_questions():
-            if not plan.told and plan.state is not PlanState.LIMITED and self._me.spec.node(plan.node).fence_levels:
-                plan.told = True
-                self._outbox.tell(Kind.TAKEOVER_ASKED, coordinator.fence_plans.question(plan), plan.node)
+        for plan in coordinator.fence_plans.new_questions():
+            self._outbox.tell(Kind.TAKEOVER_ASKED, coordinator.fence_plans.question(plan), plan.node)
         for plan in coordinator.fence_plans.due(now):
             until, why = coordinator.fence_limit.held_back(now, plan.node)
             if why and not plan.operator:
@@ -84,7 +82,7 @@ class FenceRuns:
             self._outbox.tell(Kind.FENCE_FAILED, text, event.node)
         if plan is not None and coordinator is not None and confirmed:
             self._membership.fenced(event.node, now)
-            coordinator.fence_confirmed(now, event.node, plan.incarnation)
+            coordinator.fence_confirmed(now, plan)
             levels = f" ({plan.detail})" if len(plan.results) > 1 else ""
             self._outbox.tell(Kind.NODE_FENCED, f"{event.node} counts as fenced{levels}", event.node)
             if slow := too_slow(self._me.spec, self._me.name, event.node, now - plan.began):
@@ -123,10 +121,9 @@ class FenceRuns:
 
     def ended(self, plan: Plan, confirmed: bool) -> None:
         """Answer those who asked for it."""
-        for requester in plan.requests:
+        for requester in plan.take_requests():
             text = f"{plan.node} is off" if confirmed else f"{plan.node} is not fenced: {plan.detail}"
             self._answers.answer(requester, confirmed, text)
-        plan.requests.clear()
 
     def acknowledge(self, victim: str, operator: str) -> None:
         """An operator made sure that the node is off: told, and kept on record."""

@@ -175,7 +175,7 @@ class Heartbeats:
             config=self._me.config,
             staged=self._staged.said(),
             applied=self._staged.applied,
-            settled=self._leadership.coordinator.settled if self._leadership.coordinator is not None else Stamp(),
+            settled=self._leadership.coordinator.draft.settled if self._leadership.coordinator is not None else Stamp(),
             hears=() if self._mesh.small else hears,
             mesh=() if self._mesh.small or len(self._mesh.best) == len(hears) else tuple(sorted(self._mesh.best)),
             reset_ms=self._leases.reset_ms,

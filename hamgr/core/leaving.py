@@ -99,8 +99,8 @@ class Leaving:
         if coordinator is None or not self._support.authority():
             return False
         return any(
-            target not in ("", self._me.name) and coordinator.owner(group) != target
-            for group, target in coordinator.targets.items()
+            target not in ("", self._me.name) and coordinator.view.owner(group) != target
+            for group, target in coordinator.allocation.targets.items()
             if group not in coordinator.fence_limit.stuck
         )
 
@@ -123,7 +123,7 @@ class Leaving:
         but = f", but for {', '.join(untold)}, of which it can't tell" if untold else ""
         self._outbox.tell(Kind.NODE_LEFT, f"{peer.name} has left cleanly: nothing runs there{but}", peer.name)
         if self._leadership.coordinator is not None:
-            self._leadership.coordinator.farewell(peer.name, incarnation, untold)
+            self._leadership.coordinator.view.farewell(peer.name, incarnation, untold)
         if self._election.following == peer.name:
             self._leadership.lose(now)
         self._agenda.decide_anew()

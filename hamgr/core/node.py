@@ -7,7 +7,7 @@ the simulator. The order of the effects is part of the interface: see `hamgr.cor
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.cluster_state import ClusterState, Standing
@@ -519,12 +519,11 @@ class Node:
         if coordinator is not None:
             for peer in self.membership.peers.values():
                 beat = peer.heartbeat
-                behind = beat is not None and beat.stored < coordinator.state.stamp
+                behind = beat is not None and beat.stored < coordinator.draft.published.stamp
                 if peer.name in coordinator.members and behind and not coordinator.alone:
-                    self.outbox.send(peer.name, ViewUpdate(coordinator.state))
-            for name in coordinator.members:
-                coordinator.resend(name, self._send_order)
-            coordinator.alarms.waits(coordinator.waits, self.outbox.prompt)
+                    self.outbox.send(peer.name, ViewUpdate(coordinator.draft.published))
+            self._send_orders(coordinator.orders.to_repeat())
+            coordinator.alarms.waits(coordinator.orders.waits)
             self.agenda.decide_anew()
         self.disk.try_again(now)
         self.override.note_known()
@@ -548,11 +547,12 @@ class Node:
             self.leases.fed()
             self.outbox.at_once(FeedWatchdog(until))
 
-    def _send_order(self, node: str, order: Order) -> None:
-        if node == self.name:
-            self._order(self.outbox.now, self.name, order)
-        else:
-            self.outbox.send(node, order)
+    def _send_orders(self, orders: Mapping[str, Order]) -> None:
+        for node, order in orders.items():
+            if node == self.name:
+                self._order(self.outbox.now, self.name, order)
+            else:
+                self.outbox.send(node, order)
 
     def _coordinate(self, now: float) -> bool:
         """Let the coordinator decide, if we are it and something changed; True if that changed something again."""
@@ -575,35 +575,32 @@ class Node:
             self._decide_together(now, coordinator)
         if self.coordinator is not coordinator:
             return True
-        coordinator.want_fences(now, self.own_groups.load)
+        coordinator.victims.choose(now, self.own_groups.load)
         self.fence_runs.run(now, coordinator)
-        coordinator.failback_closed = self.failback_closed
+        coordinator.allocation.close_failback(self.failback_closed)
         if may_decide:
             self._decisions.begun(now)
-            coordinator.decide(now, self.support.stored_by_quorum, self._send_order, self.outbox.prompt)
+            self._send_orders(coordinator.orders.decide(now))
             self.moves.settle(coordinator)
             self.agenda.decides = self.agenda.decides or coordinator.approvals.unsaid
         return self.agenda.decides or self._must_report(now)
 
     def _decide_together(self, now: float, coordinator: Coordinator) -> None:
         """What only a quorum decides."""
-        if coordinator.settled < coordinator.state.stamp and self.support.stored_by_quorum(coordinator.state.stamp):
-            coordinator.settled = coordinator.state.stamp
+        coordinator.draft.settle(self.support.stored_by_quorum)
         self.arbiter_change.settle(coordinator)
         self.maintenance.settle(now)
         if self.coordinator is not coordinator:
             return
         self.pushing.settle(now, coordinator)
         self.voters.settle(now, coordinator)
-        if not coordinator.maintenance:
+        if not coordinator.draft.state.maintenance:
             self._give_way(now, coordinator)
 
     def _give_way(self, now: float, coordinator: Coordinator) -> None:
         """See who goes on if not all hear each other. Those who do better without us get a coordinator of their own."""
         count = self.support.electorate.count
-        better = coordinator.choose_connected(
-            now, self.mesh, count, self.support.enough, self.own_groups.load, self.outbox.prompt
-        )
+        better = coordinator.view.choose_connected(now, self.mesh, count, self.support.enough, self.own_groups.load)
         if not better:
             return
         self.mesh.yielded = better
@@ -703,7 +700,7 @@ class Node:
 
     def without_reserve(self) -> dict[str, str]:
         """The groups that no other node could run if their own died now, with the reason, as the coordinator knows."""
-        if self.coordinator is None or not self.support.authoritative() or self.coordinator.maintenance:
+        if self.coordinator is None or not self.support.authoritative() or self.coordinator.draft.state.maintenance:
             return {}
         return without_reserve(self.coordinator)
 

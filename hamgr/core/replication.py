@@ -9,6 +9,7 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import ViewUpdate
 from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.view import OwnFacts
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.leases import Leases
 
@@ -23,13 +24,14 @@ class Replication:
 
     def renew(self, coordinator: Coordinator) -> None:
         """Take in who came and went; a new cluster state goes to our disk and to every member."""
-        coordinator.own_stored, coordinator.own_reset_ms = self._disk.state.stamp, self._leases.reset_ms
-        coordinator.own_outdated = self._catchup.outdated(coordinator.config)
-        news = coordinator.update_view(self._outbox.now, self._outbox.prompt)
+        own = OwnFacts(
+            self._disk.state.stamp, self._leases.reset_ms, self._catchup.outdated(coordinator.draft.state.config)
+        )
+        news = coordinator.update_view(self._outbox.now, own)
         if coordinator.alone:
             return
         if news:
-            self._disk.store(coordinator.state)
-        for name in coordinator.members if news else coordinator.joined:
+            self._disk.store(coordinator.draft.published)
+        for name in coordinator.members if news else coordinator.view.joined:
             if name != self._me.name:
-                self._outbox.send(name, ViewUpdate(coordinator.state))
+                self._outbox.send(name, ViewUpdate(coordinator.draft.published))

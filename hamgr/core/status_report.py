@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 from hamgr.core.cluster import GroupSpec, GroupState, QuorumLoss
 from hamgr.core.cluster_state import ClusterState, Failure, Standing
 from hamgr.core.peers.membership import Liveness, Peer
+from hamgr.core.placing.hindrance import Candidate, hindrance, refusals, resting
 from hamgr.core.placing.placement import candidates_of
-from hamgr.core.reign.reasons import known_here, why
+from hamgr.core.reign.reasons import why
 from hamgr.core.status import ArbiterStatus, FenceStatus, GroupStatus, LinkStatus, NodeStatus, Status, runs_another
 
 if TYPE_CHECKING:
@@ -96,13 +97,13 @@ def _node(node: Node, name: str, now: float) -> NodeStatus:
     standby, unfit, health = False, "", None
     if coordinator is not None:
         if not peer.heard:
-            state = _STANDING.get(coordinator.standing(name), state)
+            state = _STANDING.get(coordinator.draft.roster[name].standing, state)
         member = coordinator.members.get(name)
         if member is None and peer.heard:
             state = "joining"
         elif member is not None and member.report is not None:
             standby, health = member.report.standby, member.report.health
-            unfit = member.report.unfit or coordinator.connected.outside.get(name, "")
+            unfit = member.report.unfit or coordinator.view.connected.outside.get(name, "")
     elif not peer.heard:
         state = _recorded(node, peer) or state
     links = tuple(
@@ -128,7 +129,7 @@ def _ago(peer: Peer, link: str, now: float) -> float | None:
 
 def _groups(node: Node) -> tuple[GroupStatus, ...]:
     # What the cluster has on record is the same on every node; a coordinator knows it first.
-    state = node.stored if node.coordinator is None else node.coordinator.state
+    state = node.stored if node.coordinator is None else node.coordinator.draft.published
     held = dict(state.pins)
     return tuple(
         dataclasses.replace(
@@ -154,19 +155,35 @@ def _group_as_known(node: Node, group: GroupSpec) -> GroupStatus:
     coordinator = node.coordinator
     name = group.name
     if coordinator is None:
-        return dataclasses.replace(_group_by_heartbeats(node, name), why=known_here(node, group))
+        return dataclasses.replace(_group_by_heartbeats(node, name), why=_known_here(node, group))
     states = {member: record.state(name) for member, record in coordinator.members.items()}
-    owner = coordinator.owner(name)
+    owner = coordinator.view.owner(name)
     state = min(states.values(), key=_TELLING.index, default=GroupState.UNKNOWN)
     return GroupStatus(
         name,
         owner,
         states[owner] if owner else state,
-        coordinator.targets.get(name, ""),
-        coordinator.waits.get(name, ()),
+        coordinator.allocation.targets.get(name, ""),
+        coordinator.orders.waits.get(name, ()),
         why=why(coordinator, group),
         states={member: value.value for member, value in states.items()},
     )
+
+
+def _known_here(node: Node, group: GroupSpec) -> tuple[str, ...]:
+    """What a node that is not the coordinator can say of it: of itself, and of what the cluster wrote down."""
+    if not group.enabled:
+        return ("enabled = false in the configuration",)
+    found = []
+    if wanted := dict(node.stored.pins).get(group.name):
+        found.append(f"an operator wanted it on {wanted}")
+    if node.stored.maintenance:
+        found.append("maintenance: nothing is started or stopped (hamgr maintenance off)")
+    refused = refusals(node.name, [node.own_groups.report(group.name)], node.own_groups.groups)
+    here = Candidate(node.name, resting(node.name, node.condition.standby, node.leases.unfit), refused)
+    if reason := hindrance(group, node.name, here, {}):
+        found.append(f"not {node.name}: {reason}")
+    return tuple(found)
 
 
 def _group_by_heartbeats(node: Node, name: str) -> GroupStatus:

@@ -94,8 +94,8 @@ def test_a_change_that_its_coordinator_did_not_end_is_ended_by_the_next_one() ->
     first = made.machines["a"].process
     assert first is not None
     assert first.node.coordinator is not None
-    first.node.coordinator.next_arbiter = "a2"
-    first.node.touch()
+    first.node.coordinator.draft.amend(next_arbiter="a2")
+    first.node.agenda.decide_anew()
 
     def begun(name: str) -> bool:
         return made.machines[name].disk.durable.state.next_arbiter == "a2"

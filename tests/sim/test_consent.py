@@ -46,7 +46,7 @@ def test_a_confirmation_of_before_is_none_for_what_comes_later(monkeypatch: pyte
 
 @pytest.mark.parametrize("mode", [Mode.ASK, Mode.MANUAL])
 def test_a_group_that_moves_unasked_is_caught(monkeypatch: pytest.MonkeyPatch, mode: Mode) -> None:
-    monkeypatch.setattr(Approvals, "may_go", lambda self, now, group, owner, pin, target, able, out: target)
+    monkeypatch.setattr(Approvals, "may_go", lambda self, now, group, owner, pin, target, able: target)
     with pytest.raises(Violation, match="b starts web, which ran on a, and no human said that it may move"):
         universe(Mode.AUTOMATIC, mode, "10 power-off a")
 

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from hamgr.core import node as core
 from hamgr.core.cluster_state import Stamp
 from hamgr.core.electorate import ARBITER
 from hamgr.core.tiebreak.decide import ClusterArbiter
 from hamgr.core.votes.election import Claim
 from hamgr.core.votes.learning import Learning
+from hamgr.core.votes.support import Support
 from hamgr.sim.run import plan, run
 from hamgr.sim.scenario import play, read
 from hamgr.sim.shape import Wanted
@@ -22,34 +22,34 @@ FOLDER = Path(__file__).parent.parent / "scenarios"
 SEEDS = range(1, 20)
 
 
-def asks_at_once(learning: Learning, node: core.Node, now: float) -> None:
+def asks_at_once(learning: Learning) -> None:
     """It waits until nobody counts its old votes, and believes what it was told before that."""
-    begin(learning, node, now)
-    learning._asks_from = now
+    begin(learning)
+    learning._asks_from = learning._me.started_at
 
 
 def votes_later(learning: Learning, now: float) -> None:
-    if now >= learning._node.started_at + learning._node.membership.mutual_time:
+    if now >= learning._me.started_at + learning._membership.mutual_time:
         settle(learning, now)
 
 
-begin, settle = Learning.__init__, Learning.settle
+begin, settle = Learning.__post_init__, Learning.settle
 
 
-def stored_without_asking_again(node: core.Node, wanted: Callable[[int, Stamp], bool]) -> set[str]:
-    found = voters_with(node, wanted)
-    answer = node.arbitration.answer
+def stored_without_asking_again(support: Support, wanted: Callable[[int, Stamp], bool]) -> set[str]:
+    found = voters_with(support, wanted)
+    answer = support._arbitration.answer
     return found | {ARBITER} if answer is not None and wanted(answer.epoch, answer.stored) else found
 
 
-voters_with = core.Node._voters_with
+voters_with = Support._voters_with
 
 
 @pytest.mark.parametrize(
     ("breaks", "story", "shown"),
     [
         (
-            {(Learning, "__init__"): asks_at_once, (Learning, "settle"): votes_later},
+            {(Learning, "__post_init__"): asks_at_once, (Learning, "settle"): votes_later},
             "wiped-while-a-claim-waits",
             "one-vote: c votes for b and for c in epoch 2",
         ),
@@ -59,7 +59,7 @@ voters_with = core.Node._voters_with
             "one-coordinator: b and a are both coordinator of epoch 2",
         ),
         (
-            {(core.Node, "_voters_with"): stored_without_asking_again},
+            {(Support, "_voters_with"): stored_without_asking_again},
             "arbiter-wiped-while-a-view-waits",
             "quorums-meet: c leads epoch 3, and none of its voters has stored what was decided",
         ),

@@ -7,16 +7,16 @@ from collections.abc import Iterable
 import pytest
 
 from hamgr.core.cluster import GroupSpec
-from hamgr.core.effects import Announce, Effect, Kind
+from hamgr.core.effects import Kind
 from hamgr.core.reign.alarms import Alarms
 from hamgr.sim.run import plan, run
 from hamgr.sim.shape import Wanted
 
 
 def test_a_false_alarm_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
-    def cry_wolf(tidings: Alarms, groups: Iterable[GroupSpec], members: object, out: list[Effect]) -> None:
+    def cry_wolf(self: Alarms, groups: Iterable[GroupSpec], members: object) -> None:
         for group in groups:
-            out.append(Announce(Kind.SPLIT_BRAIN, f"{group.name} runs everywhere", "", group.name))
+            self._outbox.tell(Kind.SPLIT_BRAIN, f"{group.name} runs everywhere", "", group.name)
 
     monkeypatch.setattr(Alarms, "split_brain", cry_wolf)
     failure = run(plan(1, Wanted())).failure

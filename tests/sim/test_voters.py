@@ -34,10 +34,10 @@ def broken(seeds: range) -> set[str]:
 def at_once(voters: Voters, now: float, coordinator: Coordinator) -> None:
     """The coordinator changes the voters by its own word."""
     voters._watch(now, coordinator)
-    coming = voters._next(coordinator, coordinator.electorates.current)
-    if not voters._node.spec.two_node and coming != coordinator.electorates.current:
-        coordinator.electorates = Electorates(coming)
-        voters._node.touch()
+    coming = voters._next(coordinator, coordinator.draft.state.electorates.current)
+    if not voters._me.spec.two_node and coming != coordinator.draft.state.electorates.current:
+        coordinator.draft.amend(electorates=Electorates(coming))
+        voters._agenda.decide_anew()
 
 
 def test_voters_that_nobody_voted_for_are_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -67,8 +67,8 @@ def test_voters_that_no_quorum_of_the_old_ones_has_on_disk_are_noticed(monkeypat
     settle = Voters.settle
 
     def hasty(self: Voters, now: float, coordinator: Coordinator) -> None:
-        coming = coordinator.electorates.coming
-        if coming and coming.is_quorum(self._node.who_stored(coordinator.state.stamp)):
+        coming = coordinator.draft.state.electorates.coming
+        if coming and coming.is_quorum(self._support.who_stored(coordinator.draft.published.stamp)):
             self._go_over(coordinator, coming, "from now on they vote")
         else:
             settle(self, now, coordinator)
@@ -78,11 +78,13 @@ def test_voters_that_no_quorum_of_the_old_ones_has_on_disk_are_noticed(monkeypat
 
 
 def goes_back(reign: Coordinator) -> None:
-    reign.electorates = Electorates(reign.electorates.current)
+    reign.draft.amend(electorates=Electorates(reign.draft.state.electorates.current))
 
 
 def goes_over(reign: Coordinator) -> None:
-    reign.electorates = Electorates(reign.electorates.coming or reign.electorates.current)
+    reign.draft.amend(
+        electorates=Electorates(reign.draft.state.electorates.coming or reign.draft.state.electorates.current)
+    )
 
 
 def inherits(monkeypatch: pytest.MonkeyPatch, wrongly: Callable[[Coordinator], None]) -> None:
@@ -111,7 +113,7 @@ def failure(scenario: str) -> str:
 
 
 def forgets(reign: Coordinator) -> None:
-    reign.proposed = ConfigStamp()
+    reign.draft.amend(proposed=ConfigStamp())
 
 
 def test_a_coordinator_that_forgets_a_push_it_inherited_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -120,13 +122,15 @@ def test_a_coordinator_that_forgets_a_push_it_inherited_is_noticed(monkeypatch: 
 
 
 def with_the_same_version(pushing: Pushing, coordinator: Coordinator, why: str) -> None:
-    coordinator.proposed = ConfigStamp(coordinator.proposed.version, pushing._before(coordinator))
-    pushing._node.touch()
+    coordinator.draft.amend(
+        proposed=ConfigStamp(coordinator.draft.state.proposed.version, pushing._before(coordinator))
+    )
+    pushing._agenda.decide_anew()
 
 
 def without_a_version(pushing: Pushing, coordinator: Coordinator, why: str) -> None:
-    coordinator.proposed = ConfigStamp()
-    pushing._node.touch()
+    coordinator.draft.amend(proposed=ConfigStamp())
+    pushing._agenda.decide_anew()
 
 
 @pytest.mark.parametrize(
@@ -142,7 +146,7 @@ def test_a_push_that_is_withdrawn_as_if_nobody_had_committed_it_is_noticed(
 
 def test_a_node_that_missed_another_one_and_leads_all_the_same_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(CatchUp, "may_lead", lambda *_facts: True)
-    monkeypatch.setattr(CatchUp, "outdone", lambda _self: False)
+    monkeypatch.setattr(CatchUp, "outdone", lambda *_facts: False)
     monkeypatch.setattr(CatchUp, "refusal", lambda *_facts: "")
     assert "one-owner: b starts web while it is active on e" in failure("node-added-missed-by-the-first")
 

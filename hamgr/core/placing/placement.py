@@ -71,6 +71,10 @@ class Placing:
         """Why this node can't run the group beside those that are placed; "" if it can."""
         return hindrance(group, node, self.situation.candidates.get(node), self.targets, self.room)
 
+    def why_not(self, group: GroupSpec, node: str) -> str:
+        """Why a node that did not get the group did not."""
+        return self.hindrance(group, node) or f"{node} is kept for others"
+
     def able(self, group: GroupSpec) -> list[str]:
         """The nodes that can run it, best first."""
         return [node for node in candidates_of(self._layout.spec, group) if not self.hindrance(group, node)]

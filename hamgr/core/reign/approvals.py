@@ -9,7 +9,8 @@ from collections.abc import Callable, Collection, Mapping
 
 from hamgr.core.cluster import GroupSpec, GroupState, Mode
 from hamgr.core.cluster_state import Stamp, Standing
-from hamgr.core.effects import Announce, Effect, Kind
+from hamgr.core.effects import Kind
+from hamgr.core.local.outbox import Outbox
 from hamgr.core.reign.members import MemberRecord
 
 
@@ -19,14 +20,15 @@ class Approvals:
 
     def __init__(
         self,
+        outbox: Outbox,
         groups: Collection[GroupSpec],
         inherited: Collection[tuple[str, str]],
         members: Mapping[str, MemberRecord],
         standing: Callable[[str], Standing | None],
     ) -> None:
         """members: the coordinator's own, as they are at any time. standing: of a node; None for an unknown one."""
-        approvals = {group.name for group in groups if group.asks}
-        self.owners = {group: node for group, node in inherited if group in approvals}
+        asking = {group.name for group in groups if group.asks}
+        self.owners = {group: node for group, node in inherited if group in asking}
         self.proposed: dict[str, str] = {}
         self.questions: dict[str, str] = {}
         self._lost_at: dict[str, float] = {}
@@ -35,6 +37,7 @@ class Approvals:
         """Group -> where it ran before a human let it move, as long as it was not started on the new node yet."""
         self._named: dict[str, Stamp] = {}
         """Group -> the first cluster state of this reign that names its owner."""
+        self._outbox = outbox
         self._members = members
         self._standing = standing
 
@@ -46,7 +49,6 @@ class Approvals:
         pin: str,
         target: str,
         able: Collection[str],
-        out: list[Effect],
     ) -> str:
         """Where the group may run without asking anybody: where it ran last, where a human wants it, or, when he put
         that node on standby, anywhere; "" when a human must decide."""
@@ -74,7 +76,7 @@ class Approvals:
             self.proposed.pop(name, None)
             return target
         if self.proposed.get(name) != target:
-            out.append(Announce(Kind.TAKEOVER_ASKED, question, last, name, facts={"target": target}))
+            self._outbox.tell(Kind.TAKEOVER_ASKED, question, last, name, target=target)
         self.proposed[name] = target
         self.questions[name] = question
         return ""

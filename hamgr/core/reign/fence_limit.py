@@ -32,6 +32,10 @@ class FenceLimit:
         self._shots.append((node, now, groups))
         del self._shots[:-KEPT]
 
+    def keep_for(self, stuck: frozenset[str]) -> None:
+        """These groups can't be stopped somewhere: a shot for their sake is not forgotten."""
+        self.stuck = stuck
+
     def given_up(self, now: float, group: str, node: str) -> str:
         """The other node that was fenced since this group could not be stopped there; "" for none."""
         self._forget(now)

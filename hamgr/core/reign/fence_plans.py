@@ -5,13 +5,10 @@ from __future__ import annotations
 import enum
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from hamgr.core.cluster import ClusterSpec, Mode
 from hamgr.core.events import FenceOutcome
-
-if TYPE_CHECKING:
-    from hamgr.core.local.answers import Requester
+from hamgr.core.local.answers import Requester
 
 
 class PlanState(enum.Enum):
@@ -66,6 +63,18 @@ class Plan:
         """A level is tried now."""
         self.fence, self.state, self.limit, self.began = fence, PlanState.RUNNING, "", now
         self.attempts += 1
+
+    def is_for(self, groups: tuple[str, ...]) -> None:
+        """These groups can't be stopped there."""
+        self.groups = groups
+
+    def awaited_by(self, requester: Requester) -> None:
+        self.requests.append(requester)
+
+    def take_requests(self) -> list[Requester]:
+        """Those who wait for the result; each is answered once."""
+        requests, self.requests = self.requests, []
+        return requests
 
     @property
     def detail(self) -> str:
@@ -150,6 +159,13 @@ class FencePlans:
             if plan.state in (PlanState.ASKED, PlanState.LIMITED)
             or (plan.state is PlanState.DELAYED and not plan.operator and self._spec.takeover_delay > 0)
         ]
+
+    def new_questions(self) -> Iterator[Plan]:
+        """Those of them that a human is to be told of; each comes once."""
+        for plan in self.open_questions():
+            if not plan.told and plan.state is not PlanState.LIMITED and self._spec.node(plan.node).fence_levels:
+                plan.told = True
+                yield plan
 
     def question(self, plan: Plan) -> str:
         """What a human is told, in a sentence."""

@@ -7,19 +7,16 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Collection, Mapping
-from typing import TYPE_CHECKING
 
 from hamgr.core.cluster import GroupSpec, Mode
 from hamgr.core.placing.hindrance import Candidate
 from hamgr.core.placing.placement import Placing, Situation, candidates_of
-
-if TYPE_CHECKING:
-    from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.coordinator import Coordinator
 
 
 def stopped_by_standby(coordinator: Coordinator, node: str) -> dict[str, str]:
     """The groups that run now, and would run nowhere if this node went on standby: each with the reason."""
-    now = coordinator.situation()
+    now = coordinator.allocation.situation()
     candidates = dict(now.candidates)
     candidates[node] = dataclasses.replace(candidates[node], idle=f"{node} is on standby")
     before = _tried(coordinator, now)
@@ -30,7 +27,7 @@ def stopped_by_standby(coordinator: Coordinator, node: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for group in after.turns():
         name = group.name
-        if not coordinator.owner(name) or not before.targets[name]:
+        if not coordinator.view.owner(name) or not before.targets[name]:
             continue
         if not after.targets[name]:
             found[name] = _nobody_else(coordinator, after, group, node)
@@ -43,8 +40,10 @@ def _restarted(coordinator: Coordinator, after: Placing) -> set[str]:
     """The groups that run, and start anew because one that they run after moves."""
     found: set[str] = set()
     for group in after.turns():
-        moved = any(leader in found or after.targets[leader] != coordinator.owner(leader) for leader in group.after)
-        if moved and coordinator.owner(group.name):
+        moved = any(
+            leader in found or after.targets[leader] != coordinator.view.owner(leader) for leader in group.after
+        )
+        if moved and coordinator.view.owner(group.name):
             found.add(group.name)
     return found
 
@@ -59,7 +58,7 @@ def _without(coordinator: Coordinator, candidate: Candidate, groups: Collection[
 
 def given_up(coordinator: Coordinator, node: str, groups: Collection[str]) -> tuple[dict[str, str], dict[str, str]]:
     """Where these groups would go if this node did not run them any more, and why the others can't."""
-    now = coordinator.situation()
+    now = coordinator.allocation.situation()
     candidates = dict(now.candidates)
     here = candidates[node]
     refused = {**here.refused, **dict.fromkeys(groups, f"{node} gives it up")}
@@ -77,13 +76,9 @@ def given_up(coordinator: Coordinator, node: str, groups: Collection[str]) -> tu
 
 def kept_from(coordinator: Coordinator, node: str, groups: Collection[str]) -> dict[str, str]:
     """Why those of these groups that would not come to this node, though an operator wants them there, don't."""
-    now = coordinator.situation()
+    now = coordinator.allocation.situation()
     after = _tried(coordinator, dataclasses.replace(now, pins={**now.pins, **dict.fromkeys(groups, node)}))
-    return {
-        name: after.hindrance(coordinator.spec.group(name), node) or f"{node} is kept for others"
-        for name in groups
-        if after.targets[name] != node
-    }
+    return {name: after.why_not(coordinator.spec.group(name), node) for name in groups if after.targets[name] != node}
 
 
 def without_reserve(coordinator: Coordinator) -> dict[str, str]:
@@ -93,11 +88,11 @@ def without_reserve(coordinator: Coordinator) -> dict[str, str]:
     Asked again and again, so it does not try a round of placement: those that would move are placed one after the
     other beside the others, which stay.
     """
-    now = coordinator.situation()
+    now = coordinator.allocation.situation()
     found: dict[str, str] = {}
     for dead in sorted(set(now.owners.values())):
         others = {name: node for name, node in now.owners.items() if node != dead}
-        placing = coordinator.placing_with(dataclasses.replace(now, owners=others), {}, {})
+        placing = coordinator.allocation.placing_with(dataclasses.replace(now, owners=others), {}, {})
         for name, node in others.items():
             placing.settle(name, node)
         for group in placing.turns():
@@ -129,7 +124,9 @@ def in_words(reasons: Mapping[str, str]) -> str:
 
 def _tried(coordinator: Coordinator, situation: Situation) -> Placing:
     """Where all groups would get their nodes then."""
-    placing = coordinator.placing_with(situation, dict(coordinator.targets), dict(coordinator.rebalancing.under_way))
+    placing = coordinator.allocation.placing_with(
+        situation, dict(coordinator.allocation.targets), dict(coordinator.allocation.moving)
+    )
     for group in placing.turns():
         placing.settle(group.name, _after_asking(coordinator, placing, group))
     return placing
@@ -149,5 +146,5 @@ def _after_asking(coordinator: Coordinator, placing: Placing, group: GroupSpec) 
 
 def _nobody_else(coordinator: Coordinator, placing: Placing, group: GroupSpec, node: str) -> str:
     others = [name for name in candidates_of(coordinator.spec, group) if name != node]
-    reasons = [placing.hindrance(group, name) or f"{name} is kept for others" for name in others]
+    reasons = [placing.why_not(group, name) for name in others]
     return ", ".join(reasons) or f"{node} is its only node"

@@ -2,139 +2,138 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
 
 from hamgr.core.cluster import GroupSpec, GroupState
 from hamgr.core.cluster_state import Stamp
-from hamgr.core.effects import Announce, Effect, Kind
+from hamgr.core.effects import Kind
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.placing.placement import candidates_of
+from hamgr.core.reign.allocation import Allocation
+from hamgr.core.reign.approvals import Approvals
+from hamgr.core.reign.draft import Draft
+from hamgr.core.reign.evidence import Evidence
 from hamgr.core.reign.group_ties import followers, is_started, still_run, to_be_stopped
 from hamgr.core.reign.members import Grant
-from hamgr.core.reign.reasons import nobody
-
-if TYPE_CHECKING:
-    from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.view import View
 
 
+@dataclass(eq=False, repr=False)
 class Granting:
-    def __init__(self, coordinator: Coordinator) -> None:
-        self._coordinator = coordinator
-        self._groups = {group.name: group for group in coordinator.spec.groups}
-        self._followers = followers(coordinator.spec.groups)
+    _me: ThisNode
+    _outbox: Outbox
+    _draft: Draft
+    _view: View
+    _evidence: Evidence
+    _allocation: Allocation
+    _approvals: Approvals
+    _stored_by_quorum: Callable[[Stamp], bool]
+
+    def __post_init__(self) -> None:
+        self._groups = {group.name: group for group in self._me.spec.groups}
+        self._followers = followers(self._me.spec.groups)
         self._asked_release: set[tuple[str, str]] = set()
 
-    def decide(
-        self,
-        group: GroupSpec,
-        grants: Mapping[str, Grant],
-        stored_by_quorum: Callable[[Stamp], bool],
-        out: list[Effect],
-    ) -> None:
-        coordinator = self._coordinator
-        name = group.name
-        holders = [node for node, member in coordinator.members.items() if member.has(name)]
-        placing = coordinator.placing
-        pin = coordinator.pinned(name)
+    def decide(self, now: float, group: GroupSpec, grants: Mapping[str, Grant]) -> tuple[str, ...]:
+        """Give the group its node, take it from the others, and let it run if it may. Returns what it waits for."""
+        name, members = group.name, self._view.members
+        target = self._place(now, group)
+        first = to_be_stopped(group, self._groups, members, self._allocation.targets)
+        self._revoke(name, target, first, grants)
+        if not target:
+            return self._why_nowhere(group)
+        if first:
+            return tuple(f"waits for {leader} to move" for leader in first)
+        grant = grants[target]
+        if name in grant.run:
+            return ()
+        if members[target].has(name) and not members[target].number:
+            # It runs there already, another coordinator let it: that may go on without asking the rule.
+            grant.let_keep(name)
+        for node, member in members.items():
+            if node != target and member.has(name):
+                self._ask_release(name, node, target)
+        return self._not_yet(group, target, grant) or self._let_run(group, target, grant)
+
+    def _place(self, now: float, group: GroupSpec) -> str:
+        name, placing = group.name, self._allocation.placing
         target = placing.choose(group)
-        if coordinator.rebalancing.under_way.get(name) == target:
-            pin = target
         if group.asks and not group.together_with:
-            owner, able = placing.situation.owners.get(name, ""), placing.able(group)
-            target = coordinator.approvals.may_go(coordinator.evidence.now, group, owner, pin, target, able, out)
+            pin = target if self._allocation.moving.get(name) == target else self._draft.pinned(name)
+            owner = placing.situation.owners.get(name, "")
+            target = self._approvals.may_go(now, group, owner, pin, target, placing.able(group))
         placing.settle(name, target)
-        first = to_be_stopped(group, self._groups, coordinator.members, coordinator.targets)
-        needed = still_run(self._followers[name], coordinator.members)
+        return target
+
+    def _revoke(self, name: str, target: str, first: Collection[str], grants: Mapping[str, Grant]) -> None:
+        """Take the group from those who shall not run it now. first: the groups before it that move."""
+        needed = still_run(self._followers[name], self._view.members)
         for node, grant in grants.items():
-            member = coordinator.members[node]
-            runs = node in holders and grant.holds(name)
+            member = self._view.members[node]
+            runs = member.has(name) and grant.holds(name)
             gave_up = member.renew and member.stopped(name)
             if node == target and not gave_up and not (first and runs):
                 continue
             if runs and needed and not gave_up:
                 continue  # what was started after it is stopped before it
             if runs and target and not (node == target and gave_up):
-                self._ask_release(name, node, target, out)
-            grant.run.discard(name)
-            grant.keep.discard(name)
-        if not target:
-            questions = coordinator.approvals.questions
-            coordinator.waits[name] = (questions[name],) if name in questions else nobody(coordinator, group)
-            return
-        if first:
-            coordinator.waits[name] = tuple(f"waits for {leader} to move" for leader in first)
-            return
-        member = coordinator.members[target]
-        if name in grants[target].run:
-            coordinator.waits[name] = ()
-            return
-        if target in holders and not member.number:
-            # It runs there already, another coordinator let it: that may go on without asking the rule.
-            grants[target].keep.add(name)
-        if holders and holders != [target]:
-            for node in holders:
-                if node != target:
-                    self._ask_release(name, node, target, out)
-        if member.admitted == Stamp() or not stored_by_quorum(member.admitted):
-            coordinator.waits[name] = (f"waits until a quorum has stored the view with {target}",)
-            return
-        if target in coordinator.connected.waiting and name not in grants[target].keep:
-            coordinator.waits[name] = (f"waits for {target}: {coordinator.connected.waiting[target]}",)
-            return
-        leaders = [leader for leader in group.after if not is_started(leader, coordinator.members)]
-        if leaders and name not in grants[target].keep:
-            coordinator.waits[name] = tuple(f"waits for {leader} to be started" for leader in leaders)
-            return
+                self._ask_release(name, node, target)
+            grant.revoke(name)
+
+    def _why_nowhere(self, group: GroupSpec) -> tuple[str, ...]:
+        if group.name in self._approvals.questions:
+            return (self._approvals.questions[group.name],)
+        if not group.enabled:
+            return ()
+        reasons = (self._allocation.placing.why_not(group, node) for node in candidates_of(self._me.spec, group))
+        return (f"no node can run {group.name}: " + "; ".join(reasons),)
+
+    def _not_yet(self, group: GroupSpec, target: str, grant: Grant) -> tuple[str, ...]:
+        """What must come before the takeover rule is asked."""
+        members, waiting = self._view.members, self._view.connected.waiting
+        admitted = members[target].admitted
+        if admitted == Stamp() or not self._stored_by_quorum(admitted):
+            return (f"waits until a quorum has stored the view with {target}",)
+        if group.name in grant.keep:
+            return ()
+        if target in waiting:
+            return (f"waits for {target}: {waiting[target]}",)
+        return tuple(f"waits for {leader} to be started" for leader in group.after if not is_started(leader, members))
+
+    def _let_run(self, group: GroupSpec, target: str, grant: Grant) -> tuple[str, ...]:
+        """If there is room, and the takeover rule allows it. A group that goes on running there waits for neither."""
+        name = group.name
         if group.needs:
-            occupied = grants[target].run | grants[target].keep | self._there(target)
-            if lacks := coordinator.placing.room.lacks(group, target, occupied):
-                coordinator.waits[name] = () if name in grants[target].keep else (f"waits for room: {lacks}",)
-                return
-        verdict = coordinator.evidence.verdict(name, target)
+            occupied = grant.run | grant.keep | self._there(target)
+            if lacks := self._allocation.placing.room.lacks(group, target, occupied):
+                return () if name in grant.keep else (f"waits for room: {lacks}",)
+        verdict = self._evidence.verdict(name, target)
         if not verdict.allowed:
-            coordinator.waits[name] = () if name in grants[target].keep else verdict.missing
-            return
-        if group.asks and not coordinator.approvals.may_start(
-            name, target, lambda at: self._stored_by_all(at, stored_by_quorum)
-        ):
-            coordinator.waits[name] = (f"waits until all members have stored that {name} runs on {target}",)
-            return
-        coordinator.waits[name] = ()
+            return () if name in grant.keep else verdict.missing
+        if group.asks and not self._approvals.may_start(name, target, self._stored_by_all):
+            return (f"waits until all members have stored that {name} runs on {target}",)
         for node, _clause in verdict.held:
             if (name, node) in self._asked_release:
                 self._asked_release.discard((name, node))
-                text = f"{node} has released {name} for {target}"
-                out.append(Announce(Kind.IP_REQUEST_RESP, text, node, name))
-        grants[target].keep.discard(name)
-        grants[target].run.add(name)
+                self._outbox.tell(Kind.IP_REQUEST_RESP, f"{node} has released {name} for {target}", node, name)
+        grant.let_run(name)
+        return ()
 
-    def _stored_by_all(self, stamp: Stamp, stored_by_quorum: Callable[[Stamp], bool]) -> bool:
+    def _stored_by_all(self, stamp: Stamp) -> bool:
         """By every member, and a quorum. (In a two_node cluster each node is one alone.)"""
-        return stored_by_quorum(stamp) and all(
-            stored >= stamp for _name, _reset, stored in self._coordinator.said_of_disks()
+        return self._stored_by_quorum(stamp) and all(
+            stored >= stamp for _name, _reset, stored in self._view.said_of_disks()
         )
-
-    def has(self, name: str) -> str:
-        """The member that has the group, in whatever state; one that runs it before others.
-
-        Or the one that was just let run it: who takes that back before it is answered has to do so again after that."""
-        coordinator = self._coordinator
-        evidence, members = coordinator.evidence, coordinator.members
-        holders = [node for node, member in members.items() if member.has(name) or evidence.awaited(node, member, name)]
-        started = (node for node in holders if members[node].state(name) is GroupState.STARTED)
-        return next(started, holders[0] if holders else "")
 
     def _there(self, node: str) -> set[str]:
         """The groups that take up room there now, be it only until they have stopped."""
-        coordinator = self._coordinator
-        member = coordinator.members[node]
-        return {
-            group.name
-            for group in coordinator.spec.groups
-            if not coordinator.evidence.stopped(node, member, group.name)
-        }
+        member = self._view.members[node]
+        return {group.name for group in self._me.spec.groups if not self._evidence.stopped(node, member, group.name)}
 
-    def _ask_release(self, group: str, node: str, target: str, out: list[Effect]) -> None:
-        runs = self._coordinator.members[node].state(group) not in (GroupState.UNKNOWN, GroupState.STOPPED)
+    def _ask_release(self, group: str, node: str, target: str) -> None:
+        runs = self._view.members[node].state(group) not in (GroupState.UNKNOWN, GroupState.STOPPED)
         if runs and (group, node) not in self._asked_release:
             self._asked_release.add((group, node))
-            out.append(Announce(Kind.IP_REQUEST, f"{node} is asked to release {group} for {target}", node, group))
+            self._outbox.tell(Kind.IP_REQUEST, f"{node} is asked to release {group} for {target}", node, group)

@@ -39,6 +39,20 @@ class MemberRecord:
 
         self._absent = self._stopped.union(group.group for group in self.stuck if group.untouched)
 
+    def named_in(self, stamp: Stamp) -> None:
+        """This cluster state names it. The first one that does admits it."""
+        if self.admitted == Stamp():
+            self.admitted = stamp
+
+    def ordered(self, number: int, grant: Grant) -> None:
+        """Its newest order."""
+        self.number, self.run, self.keep, self.renew = number, frozenset(grant.run), frozenset(grant.keep), False
+
+    def check_order(self) -> None:
+        """If it had the order and yet does not run a group, its lease ran out in between."""
+        if self.report is not None and self.report.number >= self.number:
+            self.renew = any(self.stopped(group) for group in self.run | self.keep)
+
     def has(self, group: str) -> bool:
         """It has the group, in whatever state. One that hamgr did not start there, and can't stop, is no group of this
         node: others need not wait for it. (For the takeover rule nobody knows whether it runs there.)"""
@@ -68,3 +82,14 @@ class Grant:
 
     def holds(self, group: str) -> bool:
         return group in self.run or group in self.keep
+
+    def let_run(self, group: str) -> None:
+        self.keep.discard(group)
+        self.run.add(group)
+
+    def let_keep(self, group: str) -> None:
+        self.keep.add(group)
+
+    def revoke(self, group: str) -> None:
+        self.run.discard(group)
+        self.keep.discard(group)

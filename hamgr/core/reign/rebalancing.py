@@ -8,60 +8,53 @@ what was moved before stays. One move at a time, and only while nothing else is 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
 
 from hamgr.core.cluster import GroupSpec, GroupState
-from hamgr.core.effects import Announce, Effect, Kind
+from hamgr.core.effects import Kind
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.this_node import ThisNode
 from hamgr.core.placing.balance import Move, is_movable, moves
 from hamgr.core.placing.hindrance import hindrance
 from hamgr.core.placing.placement import candidates_of
+from hamgr.core.reign.allocation import Allocation
+from hamgr.core.reign.draft import Draft
+from hamgr.core.reign.evidence import Evidence
+from hamgr.core.reign.view import View
 
-if TYPE_CHECKING:
-    from hamgr.core.reign.coordinator import Coordinator
 
-
+@dataclass(eq=False, repr=False)
 class Rebalancing:
-    """under_way: group -> where it is being moved to."""
-
-    def __init__(self, coordinator: Coordinator) -> None:
-        self._coordinator = coordinator
-        self.under_way: dict[str, str] = {}
-
-    def settle(self) -> None:
-        """Forget what has arrived."""
-        members = self._coordinator.members
-        for group, node in list(self.under_way.items()):
-            member = members.get(node)
-            if member is None or member.state(group) is GroupState.STARTED:
-                del self.under_way[group]
+    _me: ThisNode
+    _outbox: Outbox
+    _draft: Draft
+    _view: View
+    _evidence: Evidence
+    _allocation: Allocation
 
     def moves(self, scope: Collection[str]) -> Iterator[Move]:
         """scope: the groups that an operator named; none for all but those that he wants where they are."""
-        coordinator = self._coordinator
-        pinned = [group.name for group in coordinator.spec.groups if coordinator.pinned(group.name)]
-        wanted = scope or [group.name for group in coordinator.spec.groups if group.name not in pinned]
-        placed = {group: node for group, node in coordinator.targets.items() if node in coordinator.members}
-        able = {group.name: self._able(group) for group in coordinator.spec.groups}
-        return moves(coordinator.spec, placed, able, wanted)
+        pinned = [group.name for group in self._me.spec.groups if self._draft.pinned(group.name)]
+        wanted = scope or [group.name for group in self._me.spec.groups if group.name not in pinned]
+        placed = {group: node for group, node in self._allocation.targets.items() if node in self._view.members}
+        able = {group.name: self._able(group) for group in self._me.spec.groups}
+        return moves(self._me.spec, placed, able, wanted)
 
     def _able(self, group: GroupSpec) -> list[str]:
         """Who can run it, whatever runs beside it; of a spread group, those of the best health: elsewhere it would not
         stay."""
-        placed = self._coordinator.placing.situation.candidates
-        members = {name: found for name, found in placed.items() if name in self._coordinator.members}
+        placed = self._allocation.placing.situation.candidates
+        members = {name: found for name, found in placed.items() if name in self._view.members}
         able = [
-            name
-            for name in candidates_of(self._coordinator.spec, group)
-            if not hindrance(group, name, members.get(name), {})
+            name for name in candidates_of(self._me.spec, group) if not hindrance(group, name, members.get(name), {})
         ]
         best = max((members[name].health for name in able), default=0)
         return [name for name in able if not is_movable(group) or members[name].health == best]
 
     def fixed(self, scope: Collection[str]) -> Iterator[str]:
         """Why groups are not moved though they are named, or by all rights would be: in sentences."""
-        coordinator = self._coordinator
-        for group in coordinator.spec.groups:
-            wanted = coordinator.pinned(group.name)
+        for group in self._me.spec.groups:
+            wanted = self._draft.pinned(group.name)
             if group.name not in scope and wanted and is_movable(group) and not scope:
                 yield f"{group.name} stays: an operator wants it on {wanted} (hamgr rebalance {group.name})"
             elif group.name in scope and group.together_with:
@@ -71,27 +64,25 @@ class Rebalancing:
 
     def hindrance(self) -> str:
         """Why nothing is moved now; "" if it may be."""
-        coordinator = self._coordinator
-        if coordinator.maintenance:
+        if self._draft.state.maintenance:
             return "in maintenance nothing is moved: hamgr maintenance off"
-        for name, member in coordinator.members.items():
-            if member.report is None or not member.report.probed:
-                return f"{name} has not reported yet"
-        if coordinator.health_settles:
+        if silent := self._view.silent():
+            return f"{silent[0]} has not reported yet"
+        if self._allocation.health_settles:
             return "the health of the nodes has changed just now"
-        if unsure := coordinator.evidence.unsure():
+        if unsure := self._evidence.unsure():
             return "; ".join(unsure)
-        for group in coordinator.spec.groups:
-            target = coordinator.targets.get(group.name, "")
-            there = coordinator.members.get(target)
+        for group in self._me.spec.groups:
+            target = self._allocation.targets.get(group.name, "")
+            there = self._view.members.get(target)
             if target and (there is None or there.state(group.name) is not GroupState.STARTED):
                 return f"{group.name} is to run on {target}, and is not started there yet"
-            for name, member in coordinator.members.items():
+            for name, member in self._view.members.items():
                 if name != target and member.state(group.name) is not GroupState.STOPPED:
                     return f"{group.name} is {member.state(group.name).value} on {name}"
         return ""
 
-    def move(self, scope: Collection[str], group: str, node: str, out: list[Effect]) -> tuple[bool, str]:
+    def move(self, scope: Collection[str], group: str, node: str) -> tuple[bool, str]:
         """Begin with the next move, which must be that of this group to this node ("": whatever it is)."""
         if busy := self.hindrance():
             return False, f"nothing is moved while other things are: {busy}"
@@ -100,7 +91,7 @@ class Rebalancing:
             return (not group), "there is nothing to move"
         if group and (found.group, found.target) != (group, node):
             return False, f"meanwhile another move comes first ({found}): look again"
-        self._coordinator.unpin(found.group)
-        self.under_way[found.group] = found.target
-        out.append(Announce(Kind.REBALANCE, f"rebalancing: {found}", found.target, found.group))
+        self._draft.unpin({found.group})
+        self._allocation.move(found.group, found.target)
+        self._outbox.tell(Kind.REBALANCE, f"rebalancing: {found}", found.target, found.group)
         return True, f"{found.group} moves from {found.source} to {found.target}"

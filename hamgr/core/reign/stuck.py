@@ -7,33 +7,38 @@ from a group that is left so: wherever nobody can tell whether it runs, the take
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
 
+from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import GroupReport
 from hamgr.core.placing.hindrance import Candidate, hindrance
-
-if TYPE_CHECKING:
-    from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.allocation import Allocation
+from hamgr.core.reign.fence_limit import FenceLimit
+from hamgr.core.reign.view import View
 
 UNTOUCHED = "hamgr started nothing of it there since the boot, and can't tell whether it runs"
 
 
+@dataclass(eq=False, repr=False)
 class Stuck:
     """The groups that members of one coordinator can't stop."""
 
-    def __init__(self, coordinator: Coordinator) -> None:
-        self._coordinator = coordinator
+    _me: ThisNode
+    _view: View
+    _allocation: Allocation
+    _limit: FenceLimit
+
+    def __post_init__(self) -> None:
         self._candidates: dict[str, Candidate] = {}
         self._kept: dict[tuple[str, str], str] = {}
 
     def look(self, now: float) -> None:
         """Find them, and judge each."""
-        coordinator = self._coordinator
-        found = [(node, report) for node, member in coordinator.members.items() for report in member.stuck]
-        coordinator.fence_limit.stuck = frozenset(report.group for _node, report in found)
+        found = [(node, report) for node, member in self._view.members.items() for report in member.stuck]
+        self._limit.keep_for(frozenset(report.group for _node, report in found))
         self._kept.clear()
         if found:
-            self._candidates = dict(coordinator.situation().candidates)
+            self._candidates = dict(self._allocation.situation().candidates)
             self._kept.update({(node, report.group): self._why_kept(now, node, report) for node, report in found})
 
     def costs(self, node: str) -> tuple[str, ...]:
@@ -50,12 +55,12 @@ class Stuck:
         return found
 
     def _why_kept(self, now: float, node: str, report: GroupReport) -> str:
-        name, coordinator = report.group, self._coordinator
+        name = report.group
         mend = f"mend it on {node}, then: hamgr cleanup {name} --node {node}"
         if report.untouched:
             return f"{UNTOUCHED}; {node} is not fenced for it ({report.detail}); {mend}"
         failed = f"it can't be stopped ({report.detail})"
-        if other := coordinator.fence_limit.given_up(now, name, node):
+        if other := self._limit.given_up(now, name, node):
             return f"{failed}, and {other} was fenced for it already, so {node} is not; {mend}"
         if not self._heirs(node, name):
             return f"{failed}, and no other node could run it, so {node} is not fenced; {mend}"
@@ -63,6 +68,6 @@ class Stuck:
 
     def _heirs(self, node: str, name: str) -> list[str]:
         """Who could run it if this node were off."""
-        group = self._coordinator.spec.group(name)
+        group = self._me.spec.group(name)
         others = (other for other in self._candidates if other != node) if group.enabled else ()
         return [other for other in others if not hindrance(group, other, self._candidates[other], {})]

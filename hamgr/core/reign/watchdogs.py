@@ -11,18 +11,19 @@ import dataclasses
 from collections.abc import Iterator
 
 from hamgr.core.cluster import ClusterSpec
-from hamgr.core.cluster_state import RosterEntry, Stamp, Standing
+from hamgr.core.cluster_state import Stamp, Standing
 from hamgr.core.peers.membership import Peer
+from hamgr.core.reign.draft import Draft
 
 DOUBT = "its watchdog does not count: when it was last heard, a maintenance was on its disk, or none was armed"
 
 
 class Watchdogs:
-    """The watchdogs as one coordinator counts them. roster: the coordinator's own, which it changes."""
+    """The watchdogs as one coordinator counts them."""
 
-    def __init__(self, spec: ClusterSpec, roster: dict[str, RosterEntry], elected_at: float) -> None:
+    def __init__(self, spec: ClusterSpec, draft: Draft, elected_at: float) -> None:
         self._spec = spec
-        self._roster = roster
+        self._draft = draft
         self._elected_at = elected_at
         self._unattended_since: Stamp | None = None
         """The first cluster state of this reign in which no maintenance is on, after the last one in which one was."""
@@ -33,21 +34,21 @@ class Watchdogs:
 
     def take_back(self) -> None:
         """A maintenance is on."""
-        for name, entry in self._roster.items():
+        for entry in self._draft.state.roster:
             if entry.reset_ms:
-                self._roster[name] = dataclasses.replace(entry, reset_ms=0)
+                self._draft.enter(dataclasses.replace(entry, reset_ms=0))
 
     def note(self, said: Iterator[tuple[str, int, Stamp]]) -> None:
         """No maintenance is on; said: what each member says of its watchdog, and of the state on its disk."""
         for name, reset_ms, stored in said:
-            entry, since = self._roster[name], self._unattended_since
+            entry, since = self._draft.roster[name], self._unattended_since
             counts = entry.reset_ms > 0 or (since is not None and stored >= since)
             if entry.reset_ms != (reset_ms if counts else 0):
-                self._roster[name] = dataclasses.replace(entry, reset_ms=reset_ms if counts else 0)
+                self._draft.enter(dataclasses.replace(entry, reset_ms=reset_ms if counts else 0))
 
     def doubt(self, peer: Peer) -> str:
         """Why nobody counts on a watchdog that the node has by our file; "" if somebody does, or needs not."""
-        entry = self._roster[peer.name]
+        entry = self._draft.roster[peer.name]
         doubtful = entry.standing is Standing.MEMBER and not entry.reset_ms and not peer.heard
         return DOUBT if doubtful and self._is_watched(peer.name) else ""
 
@@ -57,7 +58,7 @@ class Watchdogs:
 
     def safe_at(self, peer: Peer) -> float | None:
         """When its watchdog has surely stopped what runs there, if it is not heard until then; None: never."""
-        timing, entry = self._spec.timing, self._roster[peer.name]
+        timing, entry = self._spec.timing, self._draft.roster[peer.name]
         timeout = self._spec.node(peer.name).watchdog_timeout
         if timeout is None or not self._is_watched(peer.name):
             return None

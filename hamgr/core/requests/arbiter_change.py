@@ -61,7 +61,7 @@ class ArbiterChange:
             refusal = "the arbiter does not say who it is: it is too old"
         elif said.store != store:
             refusal = f"{store or 'none'} was asked for, and the arbiter that answers {self._me.name} is {said.store}"
-        elif coordinator.arbiter == store and not coordinator.next_arbiter:
+        elif coordinator.draft.state.arbiter == store and not coordinator.draft.state.next_arbiter:
             self._answers.answer(requester, True, f"{store} is the cluster's arbiter already")
             return
         elif not self._support.electorates.is_quorum(self._support.deciding_nodes()):
@@ -74,26 +74,33 @@ class ArbiterChange:
             self._answers.answer(requester, False, refusal)
             return
         who = forward.operator or "an operator"
-        text = f"{store} becomes the arbiter in place of {coordinator.arbiter or 'none'} ({who}); none counts meanwhile"
+        before = coordinator.draft.state.arbiter or "none"
+        text = f"{store} becomes the arbiter in place of {before} ({who}); none counts meanwhile"
         self._outbox.tell(Kind.ARBITER_CHANGED, text, operator=forward.operator, store=store)
-        coordinator.next_arbiter = store
+        coordinator.draft.amend(next_arbiter=store)
         self._wish = _Wish(requester, store, now + PATIENCE)
         self._agenda.decide_anew()
 
     def settle(self, coordinator: Coordinator) -> None:
         """Write down the first store that votes; do a change that enough nodes know of."""
         said = self._arbitration.said
-        if coordinator.next_arbiter:
-            state = coordinator.state
-            if state.next_arbiter == coordinator.next_arbiter and self._known_to_nodes(state.stamp):
-                coordinator.arbiter, coordinator.next_arbiter = coordinator.next_arbiter, ""
-                text = f"{coordinator.arbiter} is the cluster's arbiter"
-                self._outbox.tell(Kind.ARBITER_CHANGED, text, store=coordinator.arbiter)
+        if coordinator.draft.state.next_arbiter:
+            state = coordinator.draft.published
+            if state.next_arbiter == coordinator.draft.state.next_arbiter and self._known_to_nodes(state.stamp):
+                coordinator.draft.amend(arbiter=coordinator.draft.state.next_arbiter, next_arbiter="")
+                text = f"{coordinator.draft.state.arbiter} is the cluster's arbiter"
+                self._outbox.tell(Kind.ARBITER_CHANGED, text, store=coordinator.draft.state.arbiter)
                 self._agenda.decide_anew()
-                if self._wish is not None and self._wish.store == coordinator.arbiter:
+                if self._wish is not None and self._wish.store == coordinator.draft.state.arbiter:
                     self._answer(True, text)
-        elif not coordinator.arbiter and said is not None and self._arbitration.connected and said.voter and said.store:
-            coordinator.arbiter = said.store
+        elif (
+            not coordinator.draft.state.arbiter
+            and said is not None
+            and self._arbitration.connected
+            and said.voter
+            and said.store
+        ):
+            coordinator.draft.amend(arbiter=said.store)
             self._agenda.decide_anew()
 
     def _known_to_nodes(self, stamp: Stamp) -> bool:

@@ -70,7 +70,9 @@ class Handovers:
         if asked is not None:
             self._end(target, False, f"`hamgr {forward.verb} {target}` was said meanwhile")
         runs = [group.name for group in self._me.spec.groups if group.enabled and member.may_run(group.name)]
-        leaves = tuple(name for name in runs if wanted and name not in stops and not coordinator.maintenance)
+        leaves = tuple(
+            name for name in runs if wanted and name not in stops and not coordinator.draft.state.maintenance
+        )
         until = answer_by(now, forward)
         self._standbys[target] = _Standby(wanted, until, [requester], command, leaves, in_words(stops))
         if target == self._me.name:
@@ -83,13 +85,12 @@ class Handovers:
     ) -> None:
         """hb_standby local|foreign|failback: hand these groups over, once."""
         selected = _selected(self._me.spec, selection, leaving, giving=True)
-        leaves = [group.name for group in selected if coordinator.owner(group.name) == leaving]
+        leaves = [group.name for group in selected if coordinator.view.owner(group.name) == leaving]
         moves, stuck = given_up(coordinator, leaving, leaves)
         if stuck:
             self._answer(requester, False, f"no other node could run {in_words(stuck)}")
             return
-        for name, target in moves.items():
-            coordinator.pin(name, target)
+        coordinator.draft.pin(moves)
         if moves:
             self.moves.follow(until, [requester], moves)
         else:
@@ -114,8 +115,8 @@ class Handovers:
 
     def release(self, coordinator: Coordinator, group: str) -> tuple[bool, str]:
         """The cluster chooses its node again; if that is another one, and it fails back, it moves."""
-        held = coordinator.pinned(group)
-        coordinator.unpin(group)
+        held = coordinator.draft.pinned(group)
+        coordinator.draft.unpin({group})
         told = f"{group} is not held on {held} any more" if held else f"nobody holds {group}"
         return True, f"{told}: the cluster chooses its node"
 
@@ -123,13 +124,13 @@ class Handovers:
         spec = self._me.spec
         target = forward.node or requester.node
         member = coordinator.members.get(target)
-        if coordinator.maintenance:
+        if coordinator.draft.state.maintenance:
             self._answer(requester, False, "in maintenance nothing is moved: hamgr maintenance off")
             return
         if member is None:
             self._answer(requester, False, f"{target} is not a member of the view now")
             return
-        if why := coordinator.resting(target):
+        if why := coordinator.view.resting(target):
             self._answer(requester, False, f"{target} can't run groups now: {why}")
             return
         groups = _selected(spec, forward.group, target, giving=False)
@@ -151,8 +152,7 @@ class Handovers:
         if not able:
             self._answer(requester, False, f"{target} can't run {in_words(kept)}")
             return
-        for name in able:
-            coordinator.pin(name, target)
+        coordinator.draft.pin(dict.fromkeys(able, target))
         but = {name: why for name, why in kept.items() if target in candidates_of(spec, spec.group(name))}
         said = f"not {in_words(but)}" if but else ""
         self.moves.follow(answer_by(now, forward), [requester], dict.fromkeys(able, target), said=said)

@@ -48,25 +48,21 @@ class Maintenance:
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         wanted = forward.verb == Verb.MAINTENANCE_ON.value
-        lost = [
-            peer.name
-            for peer in self._membership.peers.values()
-            if peer.name not in coordinator.members and coordinator.evidence.standing(peer) is None
-        ]
+        lost = coordinator.evidence.lost()
         if lost and not wanted:
             names = ", ".join(lost)
             text = f"{names} would be fenced: start hamgrd there first, or say `hamgr fence ack` if it is off"
             self._answers.answer(requester, False, text)
             return
-        if coordinator.proposed.version:
+        if coordinator.draft.state.proposed.version:
             self._answers.answer(requester, False, "a configuration is being pushed: look at `hamgr status`")
             return
-        coordinator.pushing = False
-        if wanted != coordinator.maintenance:
+        coordinator.draft.amend(pushing=False)
+        if wanted != coordinator.draft.state.maintenance:
             who = forward.operator or "an operator"
             what = "begins: nothing is started, stopped or fenced" if wanted else "ends"
             self._outbox.tell(Kind.MAINTENANCE, f"maintenance {what} ({who})", operator=forward.operator)
-        coordinator.maintenance = wanted
+        coordinator.draft.amend(maintenance=wanted)
         if self._wish is None or self._wish.wanted is not wanted:
             self._overtaken(f"meanwhile somebody said `hamgr maintenance {'on' if wanted else 'off'}`")
             self._wish = _Wish(wanted, now + PATIENCE, [])
@@ -75,7 +71,7 @@ class Maintenance:
 
     def end(self, now: float, coordinator: Coordinator, why: str) -> None:
         """What began it is over."""
-        coordinator.maintenance = coordinator.pushing = False
+        coordinator.draft.amend(maintenance=False, pushing=False)
         self._overtaken(f"meanwhile the maintenance ended: {why}")
         self._wish = _Wish(False, float("inf"), [])
         self._outbox.tell(Kind.MAINTENANCE, f"maintenance ends: {why}")
@@ -85,14 +81,14 @@ class Maintenance:
         """Every member must have stored it. At its end everything is probed anew, under a new epoch: who knows what the
         humans did meanwhile."""
         wish, coordinator = self._wish, self._leadership.coordinator
-        if wish is None or coordinator is None or coordinator.state.maintenance is not wish.wanted:
+        if wish is None or coordinator is None or coordinator.draft.published.maintenance is not wish.wanted:
             return
         stored = [self._disk.state.stamp]
         for name in coordinator.members:
             beat = self._membership.peers[name].heartbeat if name != self._me.name else None
             if beat is not None:
                 stored.append(beat.stored)
-        if min(stored) < coordinator.state.stamp:
+        if min(stored) < coordinator.draft.published.stamp:
             return
         self._wish = None
         self._answer(wish, True, "maintenance is on" if wish.wanted else "maintenance is over")

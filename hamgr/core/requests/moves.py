@@ -70,7 +70,7 @@ class Moves:
     def settle(self, coordinator: Coordinator) -> None:
         """The groups have just been given their nodes: answer those whose wish came true, or can't."""
         self._begin(coordinator.epoch)
-        if not all(member.report is not None and member.report.probed for member in coordinator.members.values()):
+        if coordinator.view.silent():
             return
         for move in [*self._moves]:
             for group, target in move.wanted.items():
@@ -80,24 +80,24 @@ class Moves:
                 self._end(move)
 
     def _look(self, coordinator: Coordinator, move: _Move, group: str, target: str) -> None:
-        owner = coordinator.owner(group)
+        owner = coordinator.view.owner(group)
         runs = bool(owner) and coordinator.members[owner].state(group) is GroupState.STARTED
         if runs and owner == (target or owner) and owner != move.leaving:
             move.runs[group] = owner
-        elif coordinator.maintenance:
+        elif coordinator.draft.state.maintenance:
             move.fails[group] = f"{group} is not moved: a maintenance began meanwhile"
         elif not owner and (gone := self._gone(coordinator, group)):
             move.fails[group] = f"{group} does not run: it runs after {' and '.join(gone)}, for which there is no node"
         elif target:
             if why := self._hindrance(coordinator, group, target):
                 move.fails[group] = f"{group} does not run on {target}: {why}"
-        elif not owner and coordinator.targets.get(group) == "":
-            move.fails[group] = f"{group} does not run: {'; '.join(coordinator.waits.get(group, ()))}"
+        elif not owner and coordinator.allocation.targets.get(group) == "":
+            move.fails[group] = f"{group} does not run: {'; '.join(coordinator.orders.waits.get(group, ()))}"
 
     def _gone(self, coordinator: Coordinator, group: str) -> list[str]:
         """The groups without which it does not start, and which don't start either, directly or not."""
         after = self._me.spec.group(group).after
-        return [one for one in after if not coordinator.targets.get(one) or self._gone(coordinator, one)]
+        return [one for one in after if not coordinator.allocation.targets.get(one) or self._gone(coordinator, one)]
 
     def _hindrance(self, coordinator: Coordinator, group: str, target: str) -> str:
         """Why it won't come there any more; "" while it may."""
@@ -107,9 +107,9 @@ class Moves:
         report = member.groups.get(group)
         if report is not None and report.barred:
             return f"it failed there: {report.failure or report.detail}"
-        if coordinator.pinned(group) == target:
+        if coordinator.draft.pinned(group) == target:
             return ""
-        return coordinator.resting(target) or "meanwhile the cluster, or somebody else, gave it another node"
+        return coordinator.view.resting(target) or "meanwhile the cluster, or somebody else, gave it another node"
 
     def _end(self, move: _Move) -> None:
         self._moves.remove(move)
@@ -129,6 +129,6 @@ class Moves:
             return
         for move in [one for one in self._moves if now >= one.until]:
             for group in move.wanted.keys() - move.runs.keys() - move.fails.keys():
-                waits = "; ".join(coordinator.waits.get(group, ())) or "it is still being stopped or started"
+                waits = "; ".join(coordinator.orders.waits.get(group, ())) or "it is still being stopped or started"
                 move.fails[group] = f"{group} does not run yet: {waits}"
             self._end(move)

@@ -113,7 +113,9 @@ class Pushing:
         for name in coordinator.members:
             beat = self._membership.peers[name].heartbeat if name != self._me.name else None
             knows = (
-                beat is None or beat.stored >= coordinator.state.stamp or beat.config == self._disk.state.config.digest
+                beat is None
+                or beat.stored >= coordinator.draft.published.stamp
+                or beat.config == self._disk.state.config.digest
             )
             if not knows:
                 return True
@@ -138,7 +140,7 @@ class Pushing:
             found.append(f"configuration {state.config.version}: waits for {', '.join(behind)} to start anew with it")
         absent = [peer.name for peer in self._membership.peers.values() if not peer.heard]
         if absent and self._leadership.coordinator is not None:
-            absent = self._lost_nodes(self._leadership.coordinator)
+            absent = self._leadership.coordinator.evidence.lost()
         if absent:
             found.append(
                 f"the end of a push: waits for hamgrd on {', '.join(absent)} (look into its log there, start it);"
@@ -166,15 +168,15 @@ class Pushing:
         known = forward.node in (*self._me.spec.names, ARBITER)
         added, removed = ("", forward.node) if known else (forward.node, "")
         refusal = ""
-        if coordinator.proposed.digest == forward.config != "":
+        if coordinator.draft.state.proposed.digest == forward.config != "":
             refusal = "its coordinator was lost, and it is carried on: look at `hamgr status`"
-        elif self._push is not None or coordinator.proposed.version:
+        elif self._push is not None or coordinator.draft.state.proposed.version:
             refusal = "another configuration is being pushed"
-        elif coordinator.pushing:
+        elif coordinator.draft.state.pushing:
             refusal = "the last push has not come to its end: look at `hamgr status`"
-        elif coordinator.maintenance:
+        elif coordinator.draft.state.maintenance:
             refusal = "a maintenance is on: hamgr maintenance off"
-        elif lost := self._lost_nodes(coordinator):
+        elif lost := coordinator.evidence.lost():
             names = ", ".join(lost)
             refusal = f"{names} may run something: start hamgrd there, or have it off (hamgr fence, hamgr fence ack)"
         elif self._two_would_part(coordinator, removed):
@@ -192,10 +194,6 @@ class Pushing:
     def _away(self, coordinator: Coordinator) -> list[Peer]:
         """The configured nodes that are no members."""
         return [peer for peer in self._membership.peers.values() if peer.name not in coordinator.members]
-
-    def _lost_nodes(self, coordinator: Coordinator) -> list[str]:
-        """Those of them that may run something."""
-        return [peer.name for peer in self._away(coordinator) if coordinator.evidence.standing(peer) is None]
 
     def _two_would_part(self, coordinator: Coordinator, removed: str) -> bool:
         """Somebody misses it who, with another file, would be or would face a quorum of one."""
@@ -224,14 +222,14 @@ class Pushing:
         """Do the next step of a push, as soon as it may be done."""
         if self._push is not None and self._push.epoch != coordinator.epoch:
             self._lost()
-        if coordinator.proposed.version:
-            if coordinator.state.proposed == coordinator.proposed:
+        if coordinator.draft.state.proposed.version:
+            if coordinator.draft.published.proposed == coordinator.draft.state.proposed:
                 self._commit(now, coordinator)
-        elif self._push is not None and coordinator.maintenance:
+        elif self._push is not None and coordinator.draft.state.maintenance:
             self._give_back("a maintenance was begun meanwhile: nothing is changed")
         elif self._push is not None:
             self._propose(now, coordinator, self._push)
-        elif coordinator.pushing:
+        elif coordinator.draft.state.pushing:
             self._end(now, coordinator)
 
     def _propose(self, now: float, coordinator: Coordinator, push: _Push) -> None:
@@ -242,15 +240,17 @@ class Pushing:
             why = "was lost meanwhile" if absent else "did not stage it, or runs a group that it changes"
             self._give_back(f"{names} {why}: nothing is changed")
         elif not lacking:
-            coordinator.proposed = ConfigStamp(coordinator.config.version + 1, push.digest, push.added, push.removed)
+            coordinator.draft.amend(
+                proposed=ConfigStamp(coordinator.draft.state.config.version + 1, push.digest, push.added, push.removed)
+            )
             push.until = now + PATIENCE * self._me.spec.timing.deadtime
-            coordinator.maintenance = coordinator.pushing = True
+            coordinator.draft.amend(maintenance=True, pushing=True)
             self._outbox.tell(Kind.MAINTENANCE, "maintenance begins: a configuration is pushed")
             self._agenda.decide_anew()
 
     def _hindered(self, coordinator: Coordinator, push: _Push) -> list[str]:
         """Who was lost since the push began, and hinders it."""
-        lost = self._lost_nodes(coordinator)
+        lost = coordinator.evidence.lost()
         if not lost and self._two_would_part(coordinator, push.removed):
             return [peer.name for peer in self._away(coordinator)]
         return lost
@@ -262,18 +262,18 @@ class Pushing:
 
     def _commit(self, now: float, coordinator: Coordinator) -> None:
         push = self._push
-        proposed = coordinator.proposed
+        proposed = coordinator.draft.state.proposed
         if push is not None:
             absent = self._hindered(coordinator, push)
             late = [name for name in coordinator.members if not self._stored(name, coordinator, proposed.digest)]
-            votes_still = proposed.removed in coordinator.electorates.voters
+            votes_still = proposed.removed in coordinator.draft.state.electorates.voters
             if absent or ((late or votes_still) and now >= push.until):
                 what = "did not store it in time" if absent or late else "could not be taken out of the voters in time"
                 self._take_back(now, coordinator, f"{', '.join(absent or late or [proposed.removed])} {what}")
                 return
-            ready = not late and self._support.stored_by_quorum(coordinator.state.stamp)
+            ready = not late and self._support.stored_by_quorum(coordinator.draft.published.stamp)
         else:
-            ready = self._support.stored_by_quorum(coordinator.state.stamp)
+            ready = self._support.stored_by_quorum(coordinator.draft.published.stamp)
             if self._me.spec.two_node:  # where another quorum need not know of it
                 ready = all(
                     self._stored(peer.name, coordinator, "") or coordinator.evidence.standing(peer) is not None
@@ -285,13 +285,13 @@ class Pushing:
                 return
         if not ready:
             return
-        if proposed.removed in coordinator.electorates.voters:
+        if proposed.removed in coordinator.draft.state.electorates.voters:
             if push is None and now >= self._carried_until(now, coordinator):
                 self._withdraw(coordinator, f"{proposed.removed} could not be taken out of the voters in time")
             return
-        coordinator.config, coordinator.proposed = proposed, ConfigStamp()
+        coordinator.draft.amend(config=proposed, proposed=ConfigStamp())
         if proposed.added:
-            coordinator.expect(proposed.added)
+            coordinator.view.expect(proposed.added)
         text = f"configuration {proposed.version} ({proposed.digest}) is committed: every node starts anew with it"
         self._outbox.tell(Kind.CONFIG, text, digest=proposed.digest, version=str(proposed.version))
         if push is not None:
@@ -314,15 +314,16 @@ class Pushing:
     def serve_withdrawal(self, coordinator: Coordinator, requester: Requester, forward: Forward, now: float) -> None:
         """An operator takes back a push that is not committed yet."""
         who = forward.operator or "an operator"
-        proposed = coordinator.proposed
+        proposed = coordinator.draft.state.proposed
         if self._push is not None and proposed.version:
             self._take_back(now, coordinator, f"{who} withdrew it")
         elif self._push is not None:
             self._give_back(f"{who} withdrew it: nothing is changed")
         elif not proposed.version:
             why = "no configuration is being pushed"
-            if coordinator.pushing:
-                why = f"configuration {coordinator.config.version} is committed: push the last one anew (FILE.previous)"
+            if coordinator.draft.state.pushing:
+                version = coordinator.draft.state.config.version
+                why = f"configuration {version} is committed: push the last one anew (FILE.previous)"
             self._answers.answer(requester, False, why)
             return
         elif self._me.spec.two_node:
@@ -335,27 +336,30 @@ class Pushing:
 
     def _take_back(self, now: float, coordinator: Coordinator, why: str) -> None:
         """Nobody has seen it committed, since only we could have done that."""
-        coordinator.proposed = ConfigStamp()
+        coordinator.draft.amend(proposed=ConfigStamp())
         self._give_back(f"{why}: nothing is changed")
         self._maintenance.end(now, coordinator, "the push is taken back")
         self._agenda.decide_anew()
 
     def _withdraw(self, coordinator: Coordinator, why: str) -> None:
         """Its coordinator may have committed it, and switched, before it was lost: a later version undoes that too."""
-        given_up = coordinator.proposed
-        coordinator.proposed = ConfigStamp(given_up.version + 1, self._before(coordinator))
+        given_up = coordinator.draft.state.proposed
+        coordinator.draft.amend(proposed=ConfigStamp(given_up.version + 1, self._before(coordinator)))
         text = f"the push of configuration {given_up.version} ({given_up.digest}) is withdrawn: {why}"
         self._outbox.tell(
-            Kind.CONFIG, text, digest=coordinator.proposed.digest, version=str(coordinator.proposed.version)
+            Kind.CONFIG,
+            text,
+            digest=coordinator.draft.state.proposed.digest,
+            version=str(coordinator.draft.state.proposed.version),
         )
         self._agenda.decide_anew()
 
     def _before(self, coordinator: Coordinator) -> str:
-        return coordinator.config.digest or self._me.config
+        return coordinator.draft.state.config.digest or self._me.config
 
     def _withdrawn(self, coordinator: Coordinator) -> bool:
         """What is proposed is what was there before."""
-        return coordinator.proposed.digest == self._before(coordinator)
+        return coordinator.draft.state.proposed.digest == self._before(coordinator)
 
     def _carried_until(self, now: float, coordinator: Coordinator) -> float:
         """When we withdraw what we inherited."""
@@ -374,16 +378,16 @@ class Pushing:
             if beat is None or name not in coordinator.members:
                 return False
             stored = beat.stored
-        return stored >= coordinator.state.stamp and (not digest or self._has(name, digest))
+        return stored >= coordinator.draft.published.stamp and (not digest or self._has(name, digest))
 
     def _end(self, now: float, coordinator: Coordinator) -> None:
-        version = coordinator.config.version
+        version = coordinator.draft.state.config.version
         for name in coordinator.members:
             beat = self._membership.peers[name].heartbeat if name != self._me.name else None
             applied = self._staged.applied if name == self._me.name else (beat.applied if beat is not None else -1)
             if applied < version:
                 return
-        if not self._lost_nodes(coordinator):
+        if not coordinator.evidence.lost():
             self._maintenance.end(now, coordinator, "the push is over")
 
     def pulse(self) -> None:

@@ -273,7 +273,7 @@ class Requests:
         if not self._support.authoritative():
             self._answers.answer(requester, False, "without a quorum nothing is moved")
             return
-        done, text = coordinator.rebalancing.move(forward.groups, forward.group, forward.node, self._outbox.prompt)
+        done, text = coordinator.rebalancing.move(forward.groups, forward.group, forward.node)
         self._answers.answer(requester, done, text)
 
     def _serve_fence(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
@@ -292,7 +292,7 @@ class Requests:
         who = forward.operator or "an operator"
         plan = coordinator.fence_plans.want(now, target, peer.incarnation, f"{who} asked for it")
         coordinator.fence_plans.asked_for(now, plan, who)
-        plan.requests.append(requester)
+        plan.awaited_by(requester)
 
     def _serve_confirm(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         """What the coordinator proposes may be done: a node be fenced, a group move."""
@@ -318,8 +318,7 @@ class Requests:
         who = forward.operator or "an operator"
         for plan in plans:
             coordinator.fence_plans.confirmed(now, plan, who)
-        for group, target in moves.items():
-            coordinator.pin(group, target)
+        coordinator.draft.pin(moves)
         told = [f"{plan.node} is to be fenced" for plan in plans]
         told += [f"{group} is to run on {to}" for group, to in moves.items()]
         self._outbox.tell(Kind.TAKEOVER_CONFIRMED, f"{who} confirmed: {'; '.join(told)}", operator=forward.operator)
@@ -329,7 +328,7 @@ class Requests:
         if forward.node == self._me.name or self._membership.peers[forward.node].heard:
             self._answers.answer(requester, False, f"{forward.node} is heard: it is not off")
             return
-        coordinator.acknowledged(forward.node)
+        coordinator.view.acknowledged(forward.node)
         self._fence_runs.acknowledge(forward.node, forward.operator)
         self._answers.answer(requester, True, f"{forward.node} counts as off")
 

@@ -153,7 +153,7 @@ class Arbitration:
                 self.report(now)
             return
         spoke = any(at > self._asked_us for at in self._spoke())
-        if spoke and reign is not None and not known_to_nodes(reign.state.stamp):
+        if spoke and reign is not None and not known_to_nodes(reign.draft.published.stamp):
             self.report(now)
 
     def _spoke(self) -> list[int]:

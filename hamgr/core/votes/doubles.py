@@ -49,7 +49,7 @@ class Doubles:
     def record(self, name: str) -> RosterEntry:
         """The last admitted life of a node, by the newest cluster state that we know."""
         if self._leadership.coordinator is not None:
-            entry = self._leadership.coordinator.record(name)
+            entry = self._leadership.coordinator.view.record(name)
         else:
             self._known = newest(self._known, self._disk.state)
             entry = next((one for one in self._known.roster if one.node == name), RosterEntry(name))

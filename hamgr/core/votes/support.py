@@ -48,7 +48,7 @@ class Support:
     def electorates(self) -> Electorates:
         """Who votes, and who will, as far as this node knows."""
         state, coordinator = self._disk.state, self._leadership.coordinator
-        recorded = state.electorates if coordinator is None else coordinator.electorates
+        recorded = state.electorates if coordinator is None else coordinator.draft.state.electorates
         config, applied = state.config, self._staged.applied
         known = self._counted
         if known is None or known[0] is not recorded or known[1] is not config or known[2] != applied:

@@ -54,8 +54,10 @@ class Voters:
         if self._me.spec.two_node:
             return
         self._watch(now, coordinator)
-        present = coordinator.electorates
-        if coordinator.state.electorates != present or not self._support.stored_by_quorum(coordinator.state.stamp):
+        present = coordinator.draft.state.electorates
+        if coordinator.draft.published.electorates != present or not self._support.stored_by_quorum(
+            coordinator.draft.published.stamp
+        ):
             return
         deciding = self._support.deciding_voters()
         if present.coming and not present.coming.is_quorum(deciding):
@@ -64,14 +66,14 @@ class Voters:
                 self._go_over(coordinator, present.current, text)
             return
         if present.coming:
-            if present.is_agreed(self._support.who_stored(coordinator.state.stamp)):
+            if present.is_agreed(self._support.who_stored(coordinator.draft.published.stamp)):
                 self._go_over(coordinator, present.coming, f"from now on vote: {present.coming}")
             return
-        if coordinator.own_outdated:
+        if coordinator.view.outdated(self._me.name):
             return  # its file does not say who shall vote
         coming = self._next(coordinator, present.current)
         if coming != present.current and coming.is_quorum(self._behind(coordinator) & deciding):
-            coordinator.electorates = Electorates(present.current, coming)
+            coordinator.draft.amend(electorates=Electorates(present.current, coming))
             self._agenda.decide_anew()
 
     def _watch(self, now: float, coordinator: Coordinator) -> None:
@@ -85,11 +87,11 @@ class Voters:
 
     def _behind(self, coordinator: Coordinator) -> set[str]:
         """Who has stored the newest cluster state, and answers."""
-        found = self._support.who_stored(coordinator.state.stamp)
+        found = self._support.who_stored(coordinator.draft.published.stamp)
         return found if self._arbitration.connected else found - {ARBITER}
 
     def _go_over(self, coordinator: Coordinator, electorate: Electorate, text: str) -> None:
-        coordinator.electorates = Electorates(electorate)
+        coordinator.draft.amend(electorates=Electorates(electorate))
         self._outbox.tell(Kind.VOTERS, text, voters=" ".join(sorted(electorate.voters)))
         self._agenda.decide_anew()
 
@@ -115,9 +117,9 @@ class Voters:
 
     def _leaving(self, coordinator: Coordinator) -> set[str]:
         """Whom a push removes, from the first word of it until everybody runs the new file."""
-        leaving = {coordinator.proposed.removed, self._pushing.removes}
-        if coordinator.config.digest != self._me.config:
-            leaving.add(coordinator.config.removed)
+        leaving = {coordinator.draft.state.proposed.removed, self._pushing.removes}
+        if coordinator.draft.state.config.digest != self._me.config:
+            leaving.add(coordinator.draft.state.config.removed)
         return leaving
 
     def _may_join(self, coordinator: Coordinator, name: str) -> bool:

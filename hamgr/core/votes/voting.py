@@ -314,25 +314,19 @@ class Voting:
         self._membership.part_with_strangers()
         self._support.won(claim.epoch)
         self._leases.won(claim.began)
+        name, epoch = self._me.name, claim.epoch
+        voters = (*sorted({*claim.votes, name}), *([ARBITER] if claim.arbiter else []))
+        text = f"{name} is coordinator of epoch {epoch} by the votes of {', '.join(voters)}"
+        if is_overriding(epoch):
+            voters = (*voters, f"{election.lender} (override)")
+            text = f"{name} is coordinator of epoch {epoch} by the word of {election.lender} alone"
+        inherited = self._doubles.inherited(newest(election.merged, self._disk.state))
         reign = Coordinator(
-            self._me.spec,
-            self._me.name,
-            self._me.incarnation,
-            claim.epoch,
-            self._doubles.inherited(newest(self._election.merged, self._disk.state)),
-            self._membership,
-            now,
-            self._me.started_at,
+            self._me, self._outbox, self._membership, epoch, voters, inherited, self._support.stored_by_quorum
         )
-        reign.inherit_farewells(self._leaving.heard)
+        reign.view.inherit_farewells(self._leaving.heard)
         for confirmed in self._doubles.acknowledged:
-            reign.acknowledged(confirmed)
-        voters = sorted({*claim.votes, self._me.name}) + ([ARBITER] if claim.arbiter else [])
-        reign.voters = tuple(voters)
-        text = f"{self._me.name} is coordinator of epoch {claim.epoch} by the votes of {', '.join(voters)}"
-        if reign.alone:
-            reign.voters = (*voters, f"{self._election.lender} (override)")
-            text = f"{self._me.name} is coordinator of epoch {claim.epoch} by the word of {self._election.lender} alone"
-        why = self._arbitration.why(claim.epoch) if claim.arbiter else ""
-        self._outbox.tell(Kind.COORDINATOR, f"{text} ({why})" if why else text, self._me.name, epoch=str(claim.epoch))
+            reign.view.acknowledged(confirmed)
+        why = self._arbitration.why(epoch) if claim.arbiter else ""
+        self._outbox.tell(Kind.COORDINATOR, f"{text} ({why})" if why else text, name, epoch=str(epoch))
         self._leadership.lead(reign)

@@ -151,7 +151,7 @@ class VoteChecker:
         """What a coordinator says is stored by a quorum, whoever of it has forgotten that since."""
         reign = process.node.coordinator
         if reign is not None and not reign.alone:
-            self._committed = max(self._committed, reign.settled)
+            self._committed = max(self._committed, reign.draft.settled)
 
     def is_acted_upon(self, machine: Machine, epoch: int) -> None:
         """A group starts there by the word of a coordinator that takes the view with this node as stored."""

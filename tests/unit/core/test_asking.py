@@ -5,7 +5,9 @@ from __future__ import annotations
 from hamgr.core.cluster import GroupSpec, GroupState, Mode
 from hamgr.core.cluster_state import Stamp, Standing
 from hamgr.core.effects import Effect, Kind
+from hamgr.core.local.outbox import Outbox
 from hamgr.core.messages import GroupReport, Report
+from hamgr.core.peers.delivery import Delivery
 from hamgr.core.reign.approvals import Approvals
 from hamgr.core.reign.members import MemberRecord
 
@@ -20,14 +22,20 @@ def member(state: GroupState = GroupState.STOPPED, untouched: bool = False) -> M
 
 
 def asking(owner: str, **members: MemberRecord) -> Approvals:
-    found = Approvals((WEB,), (("web", owner),), members, {"a": Standing.MEMBER, "b": Standing.MEMBER}.get)
+    found = Approvals(
+        Outbox({}, Delivery(0.2), 0.0),
+        (WEB,),
+        (("web", owner),),
+        members,
+        {"a": Standing.MEMBER, "b": Standing.MEMBER}.get,
+    )
     found.stamped(Stamp(1, 1))
     return found
 
 
 def target_of(found: Approvals, target: str, *able: str, owner: str = "", pin: str = "") -> tuple[str, list[Effect]]:
-    out: list[Effect] = []
-    return found.may_go(5.0, WEB, owner, pin, target, able, out), out
+    found._outbox.begin(5.0)
+    return found.may_go(5.0, WEB, owner, pin, target, able), found._outbox.effects()
 
 
 def test_it_runs_where_it_ran_last_and_asks_for_another_node() -> None:

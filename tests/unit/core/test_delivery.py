@@ -229,7 +229,7 @@ def test_a_report_that_comes_late_over_a_slow_link_does_not_undo_a_newer_one() -
     cluster.run(5)
     reign = cluster.nodes["a"].coordinator
     assert reign is not None
-    assert reign.owner("web") == "b"
+    assert reign.view.owner("web") == "b"
     assert late
     cluster.deliver(late[0])
     cluster.run(0.01)

@@ -124,7 +124,7 @@ def test_where_no_node_is_ready_the_status_says_why() -> None:
     cluster.run(10)
     assert cluster.active == {"a": set(), "b": set(), "c": set()}
     coordinator = next(node.coordinator for node in cluster.nodes.values() if node.coordinator is not None)
-    (why,) = coordinator.waits["db"]
+    (why,) = coordinator.orders.waits["db"]
     assert why == "no node can run db: a is not ready for it: its data is old; b is not ready for it: its data is old"
 
 

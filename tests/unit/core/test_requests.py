@@ -11,6 +11,7 @@ from hamgr.core.cluster import GroupSpec
 from hamgr.core.effects import Effect, Fault, Persist, Reply, StandbyRecord
 from hamgr.core.events import OperatorAsked, PersistFailed, Verb
 from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.draft import Draft
 from hamgr.core.requests.routing import PATIENCE
 
 
@@ -54,11 +55,11 @@ class Asked(Cluster):
 def test_a_fault_refuses_the_request_and_changes_nothing_else(at: str, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = Asked()
 
-    def pin(self: Coordinator, group: str, node: str) -> None:
-        self._pins[group] = node
+    def pin(self: Draft, wanted: dict[str, str]) -> None:
+        self._set_pins(wanted)
         raise ValueError("a fault of ours")
 
-    monkeypatch.setattr(Coordinator, "pin", pin)
+    monkeypatch.setattr(Draft, "pin", pin)
     (reply,) = cluster.ask(at, Verb.TAKEOVER, "b", "web")
     assert not reply.done
     assert "a fault of hamgr, and nothing of it was done" in reply.text
@@ -67,7 +68,7 @@ def test_a_fault_refuses_the_request_and_changes_nothing_else(at: str, monkeypat
     assert fault.request.startswith("`takeover web b` of olivia")
     assert fault.error.__traceback__ is not None
     assert cluster.nodes["a"].coordinator is not None
-    assert cluster.nodes["a"].coordinator.pinned("web") == ""
+    assert cluster.nodes["a"].coordinator.draft.pinned("web") == ""
     cluster.run(5)
     assert (cluster.coordinators(), cluster.owners("web"), cluster.off) == (["a"], ["a"], set())
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Timing
-from hamgr.core.cluster_state import RosterEntry, Stamp, Standing
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp, Standing
 from hamgr.core.peers.membership import Liveness, Peer
+from hamgr.core.reign.draft import Draft
 from hamgr.core.reign.watchdogs import DOUBT, Watchdogs
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=3.0, lease=3.0)
@@ -18,16 +19,16 @@ SPEC = ClusterSpec(
 ELECTED, HEARD = 100.0, 110.0
 
 
-def roster(standing: Standing = Standing.MEMBER, reset_ms: int = 0) -> dict[str, RosterEntry]:
-    return {name: RosterEntry(name, 7, standing, reset_ms) for name in "abc"}
+def roster(standing: Standing = Standing.MEMBER, reset_ms: int = 0) -> Draft:
+    return Draft(ClusterState(roster=tuple(RosterEntry(name, 7, standing, reset_ms) for name in "abc")))
 
 
 def lost(node: str) -> Peer:
     return Peer(node, 7, Liveness.DEAD, heard_at=HEARD)
 
 
-def counted(entries: dict[str, RosterEntry]) -> dict[str, int]:
-    return {name: entry.reset_ms for name, entry in entries.items() if entry.reset_ms}
+def counted(entries: Draft) -> dict[str, int]:
+    return {name: entry.reset_ms for name, entry in entries.roster.items() if entry.reset_ms}
 
 
 def test_a_watchdog_counts_when_its_node_has_a_state_without_maintenance_and_says_that_it_is_armed() -> None:

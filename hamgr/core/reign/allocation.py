@@ -1,0 +1,106 @@
+"""Where the coordinator wants each group: it gives placement the facts of the view, and keeps the result."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hamgr.core.cluster import GroupState
+from hamgr.core.epochs import is_overriding
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.placing.capacity import bundles
+from hamgr.core.placing.hindrance import Candidate, refusals
+from hamgr.core.placing.placement import Layout, Placing, Situation
+from hamgr.core.reign.draft import Draft
+from hamgr.core.reign.evidence import Evidence
+from hamgr.core.reign.view import View
+
+
+@dataclass(eq=False, repr=False)
+class Allocation:
+    """targets: group -> its node, "" for none. placing: the last round in which groups were given their nodes. moving:
+    group -> where it is being moved for the sake of balance. failback_closed: the groups that don't go home now."""
+
+    _me: ThisNode
+    _draft: Draft
+    _view: View
+    _evidence: Evidence
+
+    def __post_init__(self) -> None:
+        spec = self._me.spec
+        self._layout = Layout(spec, spec.in_placing_order(), bundles(spec), any(group.needs for group in spec.groups))
+        self.targets: dict[str, str] = {}
+        self.moving: dict[str, str] = {}
+        self.placing = Placing(self._layout, Situation({}, {}, {}), self.targets)
+        self.failback_closed: frozenset[str] = frozenset()
+        self._health: dict[str, int] | None = None
+        """The members' ping scores that placement goes by; None while they differ and may still change. A node that
+        joins counts with what it says until they are judged anew."""
+        self._scores: dict[str, int] = {}
+        self._scores_since = 0.0
+
+    def close_failback(self, groups: frozenset[str]) -> None:
+        self.failback_closed = groups
+
+    def move(self, group: str, node: str) -> None:
+        self.moving[group] = node
+
+    def begin_round(self, now: float) -> None:
+        """All members have reported: `placing` is a new round, in which no group has its node yet."""
+        self._judge_health(now)
+        for group, node in list(self.moving.items()):
+            member = self._view.members.get(node)
+            if member is None or member.state(group) is GroupState.STARTED:
+                del self.moving[group]
+        self.placing = self.placing_with(self.situation(), self.targets, self.moving)
+
+    def _judge_health(self, now: float) -> None:
+        """A difference in health counts when no member's score has changed for a while: when all lose the same gateway,
+        one notices first, and nothing must move for that. No difference counts at once."""
+        scores = {
+            node: member.report.health for node, member in self._view.members.items() if member.report is not None
+        }
+        if scores != self._scores:
+            self._scores = scores
+            self._scores_since = now
+        if len(set(scores.values())) == 1 or now >= self._scores_since + self._me.spec.health_delay:
+            self._health = scores
+
+    @property
+    def health_settles(self) -> bool:
+        """The members' scores are not yet those that placement goes by."""
+        return self._health != self._scores
+
+    def placing_with(self, situation: Situation, targets: dict[str, str], moving: dict[str, str]) -> Placing:
+        """A round of placement that begins."""
+        return Placing(self._layout, situation, targets, moving)
+
+    def situation(self) -> Situation:
+        """What decides where groups run, as it is now."""
+        held = {name for member in self._view.members.values() for name in member.groups if member.has(name)}
+        candidates = {}
+        for node, member in self._view.members.items():
+            refused = refusals(node, member.groups.values(), held, self._view.connected.waiting.get(node, ""))
+            score = self._scores.get(node, 0)
+            health = score if self._health is None else self._health.get(node, score)
+            doubtful = frozenset(report.group for report in member.groups.values() if report.doubtful)
+            idle = self._view.resting(node) or self._passed_over(node)
+            candidates[node] = Candidate(node, idle, refused, health, doubtful)
+        owners = {group.name: owner for group in self._me.spec.groups if (owner := self._holder(group.name))}
+        return Situation(candidates, owners, self._draft.pins, self._health is not None, self.failback_closed)
+
+    def _passed_over(self, node: str) -> str:
+        """Why a member that may run groups is given none for now."""
+        if self._view.outdated(node):
+            return f"{node} does not run configuration {self._draft.state.config.version} yet"
+        if is_overriding(self._draft.state.stamp.epoch) and node != self._me.name:
+            return f"{self._me.name} goes on without a quorum, and starts groups on itself alone"
+        return ""
+
+    def _holder(self, name: str) -> str:
+        """The member that has the group, in whatever state; one that runs it before others.
+
+        Or the one that was just let run it: who takes that back before it is answered has to do so again after that."""
+        members, awaited = self._view.members, self._evidence.awaited
+        holders = [node for node, member in members.items() if member.has(name) or awaited(node, member, name)]
+        started = (node for node in holders if members[node].state(name) is GroupState.STARTED)
+        return next(started, holders[0] if holders else "")
