@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from hamgr.core.cluster_state import Stamp
 from hamgr.core.effects import Kind, Send
-from hamgr.core.leaving import Leaving
 from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
@@ -42,11 +42,11 @@ class Heartbeats:
     _staged: StagedConfigs
     _arbitration: Arbitration
     _doubles: Doubles
-    _leaving: Leaving
+    _condition: Condition
     _leases: Leases
 
     def __post_init__(self) -> None:
-        self.said_load = 0
+        self._said_load = 0
         """What we run, as we said last. Of two nodes who runs more shoots first: both must know who that is."""
 
     def heard(self, now: float, link: str, peer: Peer, incarnation: int, beat: Heartbeat) -> None:
@@ -91,60 +91,67 @@ class Heartbeats:
     def changes(self, now: float, changes: list[Changed]) -> None:
         """Tell what became of peers and links, and draw the conclusions."""
         for changed in changes:
-            name = changed.node
+            name, link = changed.node, changed.link
             match changed.change:
                 case Change.CANDIDATE:
                     self._send_to(now, name)
-                    continue
                 case Change.DOUBLE | Change.STRANGE:
                     self._doubles.found(changed.change, name)
-                    continue
-                case Change.UP:
-                    self._leaving.heard.pop(name, None)
-                    self._doubles.is_up(name)
-                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
-                    self._agenda.beat_soon()
-                case Change.RESTARTED:
-                    self._leaving.heard.pop(name, None)
-                    self._election.forget_vote(name)
-                    self._outbox.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
-                    self._agenda.beat_soon()
-                    if self._election.following == name:
-                        self._leadership.lose(now)
-                case Change.SUSPECTED:
-                    why = f"nothing heard for {changed.silent_for * 1000:.0f} ms"
-                    if changed.cut_off:
-                        why = f"no own link leads to it: {'; '.join(self._membership.own_down.values())}"
-                    text = f"{name} is suspected: {why}"
-                    self._outbox.tell(Kind.NODE_SUSPECTED, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
-                case Change.TRUSTED:
-                    self._outbox.tell(Kind.NODE_UP, f"{name} is heard again", name)
-                case Change.DEAD:
-                    why = "it does not hear us" if changed.deaf else "no link hears it"
-                    text = f"{name} is dead: {why} for {changed.silent_for * 1000:.0f} ms"
-                    self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=f"{changed.silent_for * 1000:.0f}")
-                    self._election.forget_vote(name)
-                    self._agenda.beat_soon()
-                    if self._election.following == name:
-                        self._leadership.lose(now)
                 case Change.LINK_UP:
-                    self._outbox.tell(Kind.LINK_UP, f"link {changed.link} to {name} works", name, link=changed.link)
-                    continue
+                    self._outbox.tell(Kind.LINK_UP, f"link {link} to {name} works", name, link=link)
                 case Change.LINK_DOWN:
-                    silent = f"{changed.silent_for * 1000:.0f} ms"
-                    text = f"link {changed.link} to {name} is down: nothing heard for {silent}"
-                    self._outbox.tell(Kind.LINK_DOWN, text, name, link=changed.link)
-                    continue
-            self._agenda.decide_anew()
-            self._mesh.look_again()
+                    text = f"link {link} to {name} is down: nothing heard for {changed.silent_for * 1000:.0f} ms"
+                    self._outbox.tell(Kind.LINK_DOWN, text, name, link=link)
+                case _:
+                    self._liveness_changed(now, changed)
+
+    def _liveness_changed(self, now: float, changed: Changed) -> None:
+        name, silent_ms = changed.node, f"{changed.silent_for * 1000:.0f}"
+        match changed.change:
+            case Change.UP:
+                self._doubles.is_up(name)
+                self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
+                self._agenda.beat_soon()
+            case Change.RESTARTED:
+                self._outbox.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
+                self._life_is_over(now, name)
+            case Change.SUSPECTED:
+                why = f"nothing heard for {silent_ms} ms"
+                if changed.cut_off:
+                    why = f"no own link leads to it: {'; '.join(self._membership.own_down.values())}"
+                self._outbox.tell(Kind.NODE_SUSPECTED, f"{name} is suspected: {why}", name, silent_ms=silent_ms)
+            case Change.TRUSTED:
+                self._outbox.tell(Kind.NODE_UP, f"{name} is heard again", name)
+            case Change.DEAD:
+                why = "it does not hear us" if changed.deaf else "no link hears it"
+                text = f"{name} is dead: {why} for {silent_ms} ms"
+                self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=silent_ms)
+                self._life_is_over(now, name)
+        self._agenda.decide_anew()
+        self._mesh.look_again()
+
+    def _life_is_over(self, now: float, name: str) -> None:
+        self._election.forget_vote(name)
+        self._agenda.beat_soon()
+        if self._election.following == name:
+            self._leadership.lose(now)
+
+    def own_link_changed(self, now: float, link: str, up: bool, reason: str) -> None:
+        kind, what = (Kind.LINK_UP, "works") if up else (Kind.LINK_DOWN, "is down")
+        self._outbox.tell(kind, f"own link {link} {what}: {reason}", self._me.name, link=link)
+        self.changes(now, self._membership.link_changed(link, up, reason))
+
+    def send_if_wanted(self, now: float) -> None:
+        if self._agenda.beats or (self._me.spec.two_node and self._own_groups.load != self._said_load):
+            self.send(now)
 
     def send(self, now: float) -> None:
         """Say to everybody that we live, and to the arbiter."""
-        self._agenda.beats = False
-        if self._leaving.until is not None:
+        self._agenda.beat_sent()
+        if self._condition.farewell_until is not None:
             return
         beat = self._make(now)
-        self.said_load = beat.load
+        self._said_load = beat.load
         for name in self._membership.peers:
             self._send(now, name, beat)
         self._arbitration.report(now)
@@ -154,7 +161,7 @@ class Heartbeats:
             self._outbox.at_once(Send(name, life, beat, self._delivery.announced(name, life)))
 
     def _send_to(self, now: float, name: str) -> None:
-        if self._leaving.until is None:
+        if self._condition.farewell_until is None:
             self._send(now, name, self._make(now))
 
     def _make(self, now: float) -> Heartbeat:
@@ -169,7 +176,7 @@ class Heartbeats:
             stored=self._disk.state.stamp,
             initialised=self._election.initialised,
             load=self._own_groups.load,
-            leaving=self._leaving.began,
+            leaving=self._condition.leaving,
             echoes=self._membership.echoes(),
             running=self._own_groups.running,
             config=self._me.config,

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 
 from hamgr.core.effects import Exit, Kind
+from hamgr.core.heartbeats import Heartbeats
 from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
@@ -20,9 +21,7 @@ from hamgr.core.votes.support import Support
 
 @dataclass(eq=False, repr=False)
 class Leaving:
-    """began: an operator wants this node to leave. until: when it goes although somebody did not acknowledge; None
-    before it said farewell. restart: the daemon starts anew after it. heard: node -> the life that said farewell to
-    us, and the groups of which it said nothing."""
+    """restart: the daemon starts anew after it."""
 
     _me: ThisNode
     _outbox: Outbox
@@ -33,45 +32,42 @@ class Leaving:
     _membership: Membership
     _leadership: Leadership
     _support: Support
+    _condition: Condition
+    _heartbeats: Heartbeats
 
     def __post_init__(self) -> None:
-        self.began = False
         self.restart = False
-        self.until: float | None = None
-        self.heard: dict[str, tuple[int, tuple[str, ...]]] = {}
         self._acknowledged: set[str] = set()
         self._told = False
 
     def begin(self, restart: bool = False) -> None:
-        self.began = True
+        self._condition.leave()
         self.restart = restart
         self._agenda.report_soon()
         self._agenda.decide_anew()
         self._agenda.beat_soon()
 
-    def go_on(self, now: float, beat: Callable[[float], None]) -> str:
-        """Give up what runs, then say farewell, then go. How this life ended, "" if it goes on.
-
-        beat: sends heartbeats."""
-        if self._disk.state.maintenance and self.until is None:
+    def go_on(self, now: float) -> str:
+        """Give up what runs, then say farewell, then go. How this life ended, "" if it goes on."""
+        if self._disk.state.maintenance and self._condition.farewell_until is None:
             if not self._may_disarm():
                 return ""
             if self.restart:
-                beat(now)  # the others learn what is on disk here, and need not wait for that
+                self._heartbeats.send(now)  # the others learn what is on disk here, and need not wait for that
             self._outbox.at_once(
                 Exit(f"maintenance: {self._me.name} ends and leaves its groups as they are", self.restart)
             )
             return "ended in maintenance"
-        if self.until is not None:
-            if set(self._membership.alive()) <= self._acknowledged or now >= self.until:
+        if self._condition.farewell_until is not None:
+            if set(self._membership.alive()) <= self._acknowledged or now >= self._condition.farewell_until:
                 self._outbox.at_once(Exit("left cleanly", self.restart))
                 return "left"
             return ""
         if not self._election.following and not self._own_groups.all_stopped:
-            self._own_groups.give_up(now, f"{self._me.name} leaves", self._outbox.prompt)
+            self._own_groups.give_up(now, f"{self._me.name} leaves")
         if not self._own_groups.ours_stopped or not self._own_groups.probed or self._groups_on_their_way():
             return ""
-        self.until = now + self._me.spec.timing.deadtime
+        self._condition.said_farewell(now + self._me.spec.timing.deadtime)
         for name in self._membership.alive():
             self._outbox.send(name, Farewell(self._own_groups.untold))
         if self._leadership.coordinator is not None:
@@ -106,7 +102,7 @@ class Leaving:
 
     def repeat(self) -> None:
         """Once a keepalive: say farewell again to those who have not acknowledged it."""
-        if self.until is not None:
+        if self._condition.farewell_until is not None:
             for name in self._membership.alive():
                 if name not in self._acknowledged:
                     self._outbox.send(name, Farewell(self._own_groups.untold))
@@ -118,8 +114,7 @@ class Leaving:
         """A peer says that nothing runs there, and nothing will in this life of it."""
         incarnation = peer.incarnation
         self._outbox.send(peer.name, FarewellAck())
-        self._membership.left(peer.name)
-        self.heard[peer.name] = incarnation, untold
+        self._membership.left(peer.name, untold)
         but = f", but for {', '.join(untold)}, of which it can't tell" if untold else ""
         self._outbox.tell(Kind.NODE_LEFT, f"{peer.name} has left cleanly: nothing runs there{but}", peer.name)
         if self._leadership.coordinator is not None:

@@ -2,26 +2,27 @@
 
 The node composes the parts and carries messages between them; each part decides one thing. Hosts are the daemon and
 the simulator. The order of the effects is part of the interface: see `hamgr.core.effects`.
+
+This is the only file that sees every part. It stays one, since the order in which a step asks them is one idea.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.cluster_state import ClusterState, Standing
+from hamgr.core.coordinating import Coordinating
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
     Effect,
     Fault,
-    FeedWatchdog,
     FenceRecord,
     InitialisedRecord,
     Kind,
     Reply,
     SelfFence,
-    Send,
     StateRecord,
     TrialRecord,
     VoteRecord,
@@ -49,11 +50,11 @@ from hamgr.core.events import (
     Tick,
 )
 from hamgr.core.fence_runs import FenceRuns
+from hamgr.core.following import Following
 from hamgr.core.heartbeats import Heartbeats
 from hamgr.core.leaving import Leaving
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers
-from hamgr.core.local.batching import Rounds
 from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
@@ -61,6 +62,7 @@ from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import (
+    Body,
     Farewell,
     FarewellAck,
     Forward,
@@ -84,14 +86,16 @@ from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.reign.forecast import without_reserve
 from hamgr.core.replication import Replication
 from hamgr.core.requests.arbiter_change import ArbiterChange
+from hamgr.core.requests.fences import FenceRequests
 from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.moves import Moves
 from hamgr.core.requests.override import Override
 from hamgr.core.requests.pushing import Pushing
 from hamgr.core.requests.routing import Requests
+from hamgr.core.requests.switching import Switching
 from hamgr.core.status import Balance, Status
-from hamgr.core.status_report import status_of
+from hamgr.core.status_report import StatusReport
 from hamgr.core.undo import Memory
 from hamgr.core.votes.arbitration import Arbitration
 from hamgr.core.votes.catchup import CatchUp
@@ -107,9 +111,6 @@ from hamgr.core.votes.voting import Voting
 
 MAX_ROUNDS = 16
 """How often one step may go round its own consequences before that counts as a fault of this program."""
-
-REPORT_REFRESH = 5
-"""A member repeats its report every so many keepalives, whether or not it changed."""
 
 
 class Node:
@@ -142,8 +143,10 @@ class Node:
         self.disk = disk = Disk(me, outbox, agenda, _trusted(spec, durable.state))
         self.condition = condition = Condition(me, outbox, agenda, disk, durable.standby)
         self.election = election = Election(me, *_voted(durable), durable.initialised, disk.state)
-        self.own_groups = own_groups = OwnGroups(name, spec.groups, begun)
-        own_groups.hands_off = disk.state.maintenance
+        self.own_groups = own_groups = OwnGroups(name, outbox, spec.groups, begun)
+        own_groups.leave_alone(disk.state.maintenance)
+
+        # Who leads.
         self.leadership = leadership = Leadership(outbox, agenda, election, own_groups)
         self.staged = staged = StagedConfigs(me, agenda, disk, own_groups, durable)
         self.catchup = catchup = CatchUp(me, outbox, disk, election, membership, leadership, staged)
@@ -154,57 +157,62 @@ class Node:
             me, outbox, disk, election, leadership, membership, arbitration, catchup, staged
         )
         self.doubles = doubles = Doubles(me, outbox, agenda, disk, membership, leadership, durable.state)
-        self.leaving = leaving = Leaving(
-            me, outbox, agenda, disk, election, own_groups, membership, leadership, support
-        )
         self.leases = leases = Leases(
-            me, outbox, disk, election, own_groups, membership, leadership, arbitration, support, leaving
+            me, outbox, disk, election, own_groups, membership, leadership, arbitration, support, condition
         )
-        self.heartbeats = Heartbeats(
-            me, outbox, agenda, disk, election, own_groups, membership, mesh, delivery, leadership, staged, arbitration,
-            doubles, leaving, leases,
-        )  # fmt: skip
         self.voting = voting = Voting(
-            me, outbox, agenda, disk, election, own_groups, membership, mesh, leadership, catchup, arbitration, support,
-            doubles, leaving, leases,
+            me, outbox, agenda, disk, election, membership, mesh, leadership, catchup, arbitration, support, doubles,
+            condition, leases,
         )  # fmt: skip
-        self.learning = Learning(me, outbox, agenda, disk, election, membership, catchup, arbitration)
-        self.replication = replication = Replication(me, outbox, disk, catchup, leases)
+        self.learning = Learning(me, outbox, agenda, disk, election, membership, leadership, catchup, arbitration)
+
+        # What it says to the others.
+        self.heartbeats = heartbeats = Heartbeats(
+            me, outbox, agenda, disk, election, own_groups, membership, mesh, delivery, leadership, staged, arbitration,
+            doubles, condition, leases,
+        )  # fmt: skip
+        self.leaving = leaving = Leaving(
+            me, outbox, agenda, disk, election, own_groups, membership, leadership, support, condition, heartbeats
+        )
+        self.following = Following(me, outbox, agenda, disk, condition, election, own_groups, leadership, leases)
+        replication = Replication(me, outbox, disk, membership, catchup, leases)
         self.answers = answers = Answers(me, outbox, membership)
         self.fence_runs = fence_runs = FenceRuns(
             me, outbox, agenda, disk, election, membership, leadership, answers, replication
         )
+
+        # What operators ask for.
         self.override = override = Override(
-            me, outbox, disk, election, membership, leadership, catchup, arbitration, support, doubles, leaving,
+            me, outbox, disk, election, membership, leadership, catchup, arbitration, support, doubles, condition,
             leases, voting, fence_runs,
         )  # fmt: skip
-        self.moves = moves = Moves(me, agenda, election, leadership, answers)
-        self.handovers = handovers = Handovers(me, outbox, condition, leadership, answers, moves)
-        self.maintenance = maintenance = Maintenance(
-            me, outbox, agenda, disk, election, membership, leadership, answers
-        )
-        self.arbiter_change = arbiter_change = ArbiterChange(
-            me, outbox, agenda, leadership, arbitration, support, answers
-        )
-        self.pushing = pushing = Pushing(
-            me, outbox, agenda, disk, membership, leadership, staged, support, leaving, answers, maintenance
-        )
-        self.voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing)
+        moves = Moves(me, agenda, election, leadership, answers)
+        handovers = Handovers(me, outbox, condition, leadership, answers, moves)
+        fences = FenceRequests(me, outbox, membership, support, doubles, fence_runs, answers)
+        maintenance = Maintenance(me, outbox, agenda, disk, election, membership, leadership, answers)
+        arbiter_change = ArbiterChange(me, outbox, agenda, leadership, arbitration, support, answers)
+        pushing = Pushing(me, outbox, agenda, disk, membership, leadership, staged, support, answers, maintenance)
+        self.switching = Switching(me, outbox, disk, membership, leadership, staged, condition, leaving)
         self.requests = Requests(
-            me, outbox, agenda, condition, election, own_groups, membership, leadership, support, doubles, leaving,
-            override, fence_runs, answers, handovers, maintenance, pushing, arbiter_change,
+            me, outbox, agenda, condition, election, own_groups, membership, leadership, support, leaving, override,
+            fences, answers, handovers, maintenance, pushing, arbiter_change,
         )  # fmt: skip
-        self.failback_closed: frozenset[str] = frozenset()
+
+        # What it decides as coordinator, and what it tells.
+        voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing.removes)
+        self.coordinating = Coordinating(
+            me, outbox, agenda, election, own_groups, mesh, leadership, support, leases, self.following, replication,
+            fence_runs, handovers, moves, arbiter_change, maintenance, pushing, voters,
+        )  # fmt: skip
+        self._report = StatusReport(
+            me, disk, condition, election, own_groups, membership, leadership, catchup, arbitration, support, doubles,
+            leases, voting, override, pushing,
+        )  # fmt: skip
+
         self.condemned = ""
         """Why nothing is done or said any more; "" while this life goes on."""
-        self._resigned_for: set[str] = set()
-        """Groups that can't be stopped here, for which we let another node be coordinator."""
         self._next_beat = now
-        self._beats = 0
-        self._reports = Rounds(len(spec.groups))
-        self._decisions = Rounds(len(spec.groups))
         self._wake = float("-inf")
-        self._fed_until = FOREVER
         self._started = False
         self._unfinished = durable.fences
 
@@ -225,11 +233,11 @@ class Node:
         except Exception as error:
             before.restore()
             fault = Fault(request, error)
-            self.requests.fault = (
+            self.requests.refuse_with(
                 f"it led to a fault of hamgr, and nothing of it was done; please report it, with the log of {self.name}"
             )
         effects = self._step(now, event)
-        self.requests.fault = ""
+        self.requests.refuse_with("")
         return [fault, *effects]
 
     def _step(self, now: float, event: Event) -> list[Effect]:
@@ -240,6 +248,17 @@ class Node:
         self.outbox.begin(now)
         if not self._started:
             self._begin(now)
+        self._take(now, event)
+        if self.condemned:
+            return self.outbox.effects()
+        self._settle(now, event)
+        self.outbox.ask_again()
+        self.disk.note_barriers()
+        self.delivery.end_of_step(self.outbox.ordered)
+        return self.outbox.effects()
+
+    def _take(self, now: float, event: Event) -> None:
+        """Hand the event to its part."""
         match event:
             case Tick():
                 pass
@@ -252,18 +271,17 @@ class Node:
             case FenceFinished():
                 self.fence_runs.finished(now, event)
             case ResourceReported(group, state, detail, at):
-                self.own_groups.epoch_at = at - now if at else self.own_groups.epoch_at
-                self.own_groups.reported(now, group, state, detail, self.outbox.prompt)
+                if at:
+                    self.own_groups.set_time_of_day(now, at)
+                self.own_groups.reported(now, group, state, detail)
             case ResourceUnasked(group, reason):
-                self.own_groups.unasked(now, self.leases.until, group, reason, self.outbox.prompt)
+                self.own_groups.unasked(now, self.leases.until, group, reason)
             case OperatorAsked():
                 self.requests.asked(now, event)
             case Paused(duration):
                 self._paused(now, duration)
             case LinkChanged(link, up, reason):
-                kind, what = (Kind.LINK_UP, "works") if up else (Kind.LINK_DOWN, "is down")
-                self.outbox.tell(kind, f"own link {link} {what}: {reason}", self.name, link=link)
-                self.heartbeats.changes(now, self.membership.link_changed(link, up, reason))
+                self.heartbeats.own_link_changed(now, link, up, reason)
             case HealthChanged(score, detail, hindrance):
                 self.condition.health_changed(score, detail, hindrance)
             case GroupUnready(group, reason, soon):
@@ -273,22 +291,15 @@ class Node:
                 self.agenda.report_soon()
             case ShutOut(reason):
                 self._condemn(reason)
-                return self.outbox.effects()
             case ConfigStaged():
                 self.staged.staged(event)
             case FailbackClosed(groups):
-                self.failback_closed = groups
-                self.agenda.decide_anew()
+                self.coordinating.close_failback(groups)
             case Persisted(serial):
                 self.delivery.persisted(serial)
                 self._written(now, serial)
             case PersistFailed(serial, reason):
                 self._unwritten(now, serial, reason)
-        self._settle(now, event)
-        self._ask_again(now)
-        self.disk.note_barriers()
-        self.delivery.end_of_step(self.outbox.ordered)
-        return self.outbox.effects()
 
     def _begin(self, now: float) -> None:
         self._started = True
@@ -300,7 +311,7 @@ class Node:
                 f" {fence.node} counts as not fenced",
                 fence.node,
             )
-        self.own_groups.new_epoch(self.outbox.prompt)
+        self.own_groups.new_epoch()
 
     # -- packets ------------------------------------------------------------------------------------------------
 
@@ -325,9 +336,13 @@ class Node:
             return
         if packet.number and not self.delivery.take(now, peer.name, peer.incarnation, packet.number, body):
             return
+        self._message(now, peer, body)
+
+    def _message(self, now: float, peer: Peer, body: Body) -> None:
+        """Hand a control message to its part."""
         match body:
             case RetransmitRequest(missing):
-                self._send_again(peer, missing)
+                self.outbox.send_again(peer, missing)
             case Resync(upto):
                 self.delivery.resync(peer.name, peer.incarnation, upto)
             case VoteRequest(epoch):
@@ -335,18 +350,17 @@ class Node:
             case VoteReply():
                 self.voting.replied(now, peer, body)
             case ViewUpdate(state):
-                self._view_update(peer, state)
+                self.following.view_update(peer, state)
             case Order():
-                self._order(now, peer.name, body)
+                self.following.obey(now, peer.name, body)
             case Report():
-                self._report(peer.name, peer.incarnation, body)
+                self.following.hand_in(peer.name, peer.incarnation, body)
             case Farewell(untold):
                 self.leaving.farewell_of(now, peer, untold)
             case FarewellAck():
                 self.leaving.acknowledged(peer.name)
             case LearnRequest():
-                if self.election.initialised:
-                    self.outbox.send(peer.name, LearnReply(self.election.epoch, self.stored))
+                self.learning.asked_by(peer.name)
             case LearnReply():
                 self.doubles.told(body.state)
                 self.learning.told(now, peer.name, body)
@@ -354,24 +368,6 @@ class Node:
                 self.requests.forwarded(now, peer.name, body)
             case ForwardReply(request, done, text):
                 self.requests.replied(peer.name, request, done, text)
-            case _:
-                return
-
-    def _send_again(self, peer: Peer, missing: tuple[int, ...]) -> None:
-        again = self.delivery.again(peer.name, peer.incarnation, missing)
-        for number, body in again.messages:
-            self.outbox.at_once(Send(peer.name, peer.incarnation, body, number))
-        if again.resync:
-            self.outbox.at_once(Send(peer.name, peer.incarnation, Resync(again.resync)))
-
-    def _ask_again(self, now: float) -> None:
-        for name, life in self._lives().items():
-            if missing := self.delivery.due(now, name, life):
-                self.outbox.at_once(Send(name, life, RetransmitRequest(missing)))
-
-    def _lives(self) -> dict[str, int]:
-        """The peers that are heard, with their lives."""
-        return {peer.name: peer.incarnation for peer in self.membership.peers.values() if peer.heard}
 
     # -- records ------------------------------------------------------------------------------------------------
 
@@ -381,11 +377,9 @@ class Node:
                 if self.disk.tried(now):
                     self.condition.write()  # it may have changed meanwhile
             case VoteRecord(epoch, candidate):
-                claim = self.election.claim
-                if claim is not None and claim.epoch == epoch and candidate == self.name:
-                    claim.own = True
+                self.election.vote_stored(epoch, candidate)
             case StateRecord():
-                self.own_groups.leave_alone(self.disk.state.maintenance, self.outbox.prompt)
+                self.own_groups.leave_alone(self.disk.state.maintenance)
                 self.agenda.beat_soon()
             case InitialisedRecord():
                 self.learning.written(now, serial)
@@ -399,107 +393,61 @@ class Node:
             self.learning.unwritten(dropped.serial)
             for answer in dropped.answers:
                 self.answers.unwritten(answer, reason)
-        self.election.claim = None
+        self.election.drop_claim()
         if self.coordinator is not None:
             self.leadership.lose(now)
-
-    # -- the view, orders and reports ---------------------------------------------------------------------------
-
-    def _view_update(self, peer: Peer, state: ClusterState) -> None:
-        if peer.name == self.election.following and state.stamp.epoch == self.election.epoch:
-            self.disk.store(state)
-            # It may have come before we were a member for the coordinator, and nothing was made of it.
-            self.agenda.report_soon()
-
-    def _order(self, now: float, sender: str, order: Order) -> None:
-        if sender != self.election.following or order.epoch != self.election.epoch:
-            return
-        if order.number > self.leadership.last_order[1]:
-            self.leadership.last_order = (order.epoch, order.number)
-            self.own_groups.may_start = self.leases.may_start(now)
-            self.own_groups.order(now, order.run, order.keep, self.outbox.prompt)
-        self.agenda.report_soon()
-
-    def _report(self, sender: str, incarnation: int, report: Report) -> None:
-        if self.coordinator is not None and self.coordinator.report(sender, incarnation, report):
-            self.agenda.decide_anew()
-
-    def may_mend(self, now: float, group: str) -> bool:
-        """Whether what is missing of a running group may be put back at `now` without a new order: it runs here by one,
-        the lease holds, and nobody works on the cluster."""
-        return not self.condemned and self.leases.may_start(now) and self.own_groups.may_mend(group)
-
-    def _own_report(self) -> Report:
-        unfit = self.leases.unfit or ("it is leaving" if self.leaving.began else "")
-        return Report(
-            self.election.epoch,
-            self.leadership.last_order[1],
-            self.own_groups.probed,
-            self.own_groups.reports(),
-            self.condition.standby,
-            unfit,
-            self.condition.health,
-        )
-
-    def _must_report(self, now: float) -> bool:
-        return (self.own_groups.changed or self.agenda.reports) and self._reports.may_begin(now)
-
-    def _send_report(self) -> None:
-        self._reports.begun(self.outbox.now)
-        self.agenda.reports = False
-        self.own_groups.changed = False
-        if self.coordinator is not None:
-            self._report(self.name, self.incarnation, self._own_report())
-        elif self.election.following:
-            self.outbox.send(self.election.following, self._own_report())
 
     def _paused(self, now: float, duration: float) -> None:
         self.outbox.tell(Kind.PAUSED, f"{self.name} did not run for {duration * 1000:.0f} ms", self.name)
         self.membership.paused(duration, now)
         self.mesh.paused(duration)
         # The votes of before are too old to be counted: their voters may have started anew meanwhile.
-        self.election.claim = None
+        self.election.drop_claim()
         self.agenda.beat_soon()
 
     # -- the end of each step -----------------------------------------------------------------------------------
 
     def _settle(self, now: float, event: Event) -> None:
         self.heartbeats.changes(now, self.membership.expire(now))
-        if self.arbitration.connected and now - self.arbitration.answered_at >= self.spec.timing.deadtime:
-            self.arbitration.lost(now, f"no answer for {self.spec.timing.deadtime:g} s")
+        self.arbitration.expire(now)
         beat_due = now >= self._next_beat
         if beat_due:
-            self._decisions.make_way(now)
             self._pulse(now)
         self.learning.settle(now)
-        self.pushing.follow(now)
+        self.switching.follow(now)
         if self.mesh.update(now, self.membership, self.support.electorate.count):
             self.agenda.decide_anew()
         for _round in range(MAX_ROUNDS):
             self.override.settle(now)
             self.leases.renew(now)
-            self.own_groups.may_start = self.leases.may_start(now)
-            self.own_groups.expire(now, self.outbox.prompt)
+            self.own_groups.allow_starts(self.leases.may_start(now))
+            self.own_groups.expire(now)
             self.leases.without_quorum(now)
             self.voting.elect(now)
-            if self._must_report(now):
-                self._send_report()
-            if not self._coordinate(now):
+            if self.following.must_report(now):
+                self.following.send_report()
+            if not self.coordinating.decide(now):
                 break
         else:
             raise AssertionError(f"step({event!r}) did not settle in {MAX_ROUNDS} rounds")
+        self._finish(now, beat_due)
+        self._wake_up(now, event)
+
+    def _finish(self, now: float, beat_due: bool) -> None:
+        """All is decided: tell the arbiter, the guard and the peers."""
         self.staged.note()
         self.arbitration.confirm(now, self.support.stored_by_nodes)
-        if self.leaving.began:
-            self.condemned = self.leaving.go_on(now, self.heartbeats.send)
-        self._feed(now, beat_due)
-        self._stop_failures(now)
-        if self.spec.two_node and self.own_groups.load != self.heartbeats.said_load:
+        if self.condition.leaving:
+            self.condemned = self.leaving.go_on(now)
+        self.leases.feed_guard(now, beat_due)
+        if self.leases.quorum_lost and (failed := self.own_groups.stop_failed):
+            self._condemn(f"{', '.join(failed)} can't be stopped, and no other node is there to fence {self.name}")
+        self.coordinating.resign_if_stuck(now)
+        if beat_due:
             self.agenda.beat_soon()
-        if (self.agenda.beats or beat_due) and not self.condemned:
-            self.heartbeats.send(now)
+        if not self.condemned:
+            self.heartbeats.send_if_wanted(now)
         self.fence_runs.write_results()
-        self._wake_up(now, event)
 
     def _pulse(self, now: float) -> None:
         """Once a keepalive: repeat what was not answered yet."""
@@ -508,129 +456,17 @@ class Node:
             self._next_beat += keepalive
             if self._next_beat <= now - keepalive:
                 self._next_beat = now + keepalive
-        self._beats += 1
-        if self._beats % REPORT_REFRESH == 0:
-            self.agenda.report_soon()
+        self.following.pulse()
         self.learning.ask(now)
         if self.election.claim is not None:
             self.voting.ask(now)
         self.leaving.repeat()
-        coordinator = self.coordinator
-        if coordinator is not None:
-            for peer in self.membership.peers.values():
-                beat = peer.heartbeat
-                behind = beat is not None and beat.stored < coordinator.draft.published.stamp
-                if peer.name in coordinator.members and behind and not coordinator.alone:
-                    self.outbox.send(peer.name, ViewUpdate(coordinator.draft.published))
-            self._send_orders(coordinator.orders.to_repeat())
-            coordinator.alarms.waits(coordinator.orders.waits)
-            self.agenda.decide_anew()
+        self.coordinating.pulse(now)
         self.disk.try_again(now)
         self.override.note_known()
         self.doubles.pulse(now)
         self.requests.pulse(now)
-        self.arbiter_change.pulse(now)
-        self.pushing.pulse()
         self.catchup.pulse(now)
-
-    def _feed(self, now: float, beat_due: bool) -> None:
-        """Once a keepalive, when the time gets shorter (before anything is started), when groups are given up, and when
-        nothing here is to be ended anymore (before others learn that a maintenance is on our disk)."""
-        until = self.leases.guarded_until(now)
-        if until is None:
-            return
-        can_wait = until >= self._fed_until and now < self.leases.until
-        if can_wait and not beat_due and until != FOREVER:
-            return
-        if until != self._fed_until or beat_due:
-            self._fed_until = until
-            self.leases.fed()
-            self.outbox.at_once(FeedWatchdog(until))
-
-    def _send_orders(self, orders: Mapping[str, Order]) -> None:
-        for node, order in orders.items():
-            if node == self.name:
-                self._order(self.outbox.now, self.name, order)
-            else:
-                self.outbox.send(node, order)
-
-    def _coordinate(self, now: float) -> bool:
-        """Let the coordinator decide, if we are it and something changed; True if that changed something again."""
-        coordinator = self.coordinator
-        if coordinator is None:
-            return False
-        due = now >= self._decisions.due or any(now >= due for due in coordinator.fence_plans.deadlines())
-        if not self.agenda.decides and not due:
-            return False
-        may_decide = self._decisions.may_begin(now)
-        self.agenda.decides = False
-        self.replication.renew(coordinator)
-        if coordinator.members[self.name].report is None:
-            self.agenda.report_soon()
-            return self._must_report(now)
-        if not self.support.authority() or now >= self.leases.until:
-            return self.agenda.decides or self._must_report(now)
-        self.handovers.settle()
-        if not coordinator.alone:
-            self._decide_together(now, coordinator)
-        if self.coordinator is not coordinator:
-            return True
-        coordinator.victims.choose(now, self.own_groups.load)
-        self.fence_runs.run(now, coordinator)
-        coordinator.allocation.close_failback(self.failback_closed)
-        if may_decide:
-            self._decisions.begun(now)
-            self._send_orders(coordinator.orders.decide(now))
-            self.moves.settle(coordinator)
-            self.agenda.decides = self.agenda.decides or coordinator.approvals.unsaid
-        return self.agenda.decides or self._must_report(now)
-
-    def _decide_together(self, now: float, coordinator: Coordinator) -> None:
-        """What only a quorum decides."""
-        coordinator.draft.settle(self.support.stored_by_quorum)
-        self.arbiter_change.settle(coordinator)
-        self.maintenance.settle(now)
-        if self.coordinator is not coordinator:
-            return
-        self.pushing.settle(now, coordinator)
-        self.voters.settle(now, coordinator)
-        if not coordinator.draft.state.maintenance:
-            self._give_way(now, coordinator)
-
-    def _give_way(self, now: float, coordinator: Coordinator) -> None:
-        """See who goes on if not all hear each other. Those who do better without us get a coordinator of their own."""
-        count = self.support.electorate.count
-        better = coordinator.view.choose_connected(now, self.mesh, count, self.support.enough, self.own_groups.load)
-        if not better:
-            return
-        self.mesh.yielded = better
-        names = ", ".join(name for name in self.spec.names if name in better)
-        text = f"{self.name} gives up to be coordinator: {names} all hear each other, and it does not hear them all"
-        self.outbox.tell(Kind.NODE_OUTSIDE, text, self.name)
-        self.leadership.lose(now)
-        self.election.give_up(now + self.spec.timing.deadtime)
-
-    def _stop_failures(self, now: float) -> None:
-        """A stop that failed: the coordinator has us fenced, if that helps. If we are it ourselves, another one must be
-        that; if nobody takes our place, we go on. Without a quorum we end it ourselves: nothing else runs here."""
-        failed = self.own_groups.stop_failed
-        if failed and self.leases.quorum_lost:
-            names = ", ".join(failed)
-            self._condemn(f"{names} can't be stopped, and no other node is there to fence {self.name}")
-        coordinator = self.coordinator
-        costs = (
-            set(coordinator.stuck.costs(self.name))
-            if coordinator is not None and self.support.authoritative()
-            else set()
-        )
-        if costs - self._resigned_for:
-            names = ", ".join(sorted(costs))
-            text = f"{self.name} gives up to be coordinator: it can't stop {names}, and others must have it fenced"
-            self.outbox.tell(Kind.WARNING, text, self.name)
-            self._resigned_for |= costs
-            self.leadership.lose(now)
-            self.election.give_up(now + self.spec.timing.deadtime)
-        self._resigned_for &= set(failed)
 
     def _condemn(self, reason: str) -> None:
         """Nothing is done or said any more: what runs here is ended by the guard, and the others take over."""
@@ -641,20 +477,17 @@ class Node:
     def _wake_up(self, now: float, event: Event) -> None:
         if self.condemned:
             return
-        wake = self._next_beat
-        wake = min(wake, self.membership.due)
-        for deadline in self.own_groups.deadlines():
-            wake = min(wake, deadline)
-        wake = min(wake, self.mesh.due, self.voting.due, self._reports.due)
-        for deadline in self.delivery.deadlines(self._lives()):
-            wake = min(wake, deadline)
-        if now < self.leases.until:
-            wake = min(wake, self.leases.until)
-        if self.coordinator is not None:
-            wake = min(wake, self._decisions.due)
-            for deadline in self.coordinator.deadlines():
-                if deadline > now:
-                    wake = min(wake, deadline)
+        wake = min(
+            self._next_beat,
+            self.membership.due,
+            self.mesh.due,
+            self.voting.due,
+            self.following.due,
+            self.leases.until if now < self.leases.until else FOREVER,
+            *self.own_groups.deadlines(),
+            *self.outbox.deadlines(),
+            *self.coordinating.deadlines(now),
+        )
         # What became due while nothing asked for it is no sign that we did not run.
         wake = max(wake, now)
         if wake != self._wake or isinstance(event, Tick):
@@ -690,13 +523,16 @@ class Node:
 
     @property
     def role(self) -> str:
-        if self.leaving.began:
-            return "leaving"
-        return self.leadership.role if self.election.initialised else "learning"
+        return self._report.role()
+
+    def may_mend(self, now: float, group: str) -> bool:
+        """Whether what is missing of a running group may be put back at `now` without a new order: it runs here by one,
+        the lease holds, and nobody works on the cluster."""
+        return not self.condemned and self.leases.may_start(now) and self.own_groups.may_mend(group)
 
     def status(self, now: float) -> Status:
         """What this node knows now; the coordinator knows most."""
-        return status_of(self, now)
+        return self._report.status(now)
 
     def without_reserve(self) -> dict[str, str]:
         """The groups that no other node could run if their own died now, with the reason, as the coordinator knows."""
@@ -730,6 +566,3 @@ def _trusted(spec: ClusterSpec, state: ClusterState) -> ClusterState:
         return state
     roster = tuple(dataclasses.replace(entry, standing=Standing.UNKNOWN) for entry in state.roster)
     return dataclasses.replace(state, roster=roster)
-
-
-__all__ = ["Durable", "Node"]

@@ -8,6 +8,7 @@ from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import ViewUpdate
+from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.reign.view import OwnFacts
 from hamgr.core.votes.catchup import CatchUp
@@ -19,6 +20,7 @@ class Replication:
     _me: ThisNode
     _outbox: Outbox
     _disk: Disk
+    _membership: Membership
     _catchup: CatchUp
     _leases: Leases
 
@@ -35,3 +37,11 @@ class Replication:
         for name in coordinator.members if news else coordinator.view.joined:
             if name != self._me.name:
                 self._outbox.send(name, ViewUpdate(coordinator.draft.published))
+
+    def repeat(self, coordinator: Coordinator) -> None:
+        """Once a keepalive: send it again to the members that have not stored it."""
+        state = coordinator.draft.published
+        for peer in self._membership.peers.values():
+            behind = peer.heartbeat is not None and peer.heartbeat.stored < state.stamp
+            if peer.name in coordinator.members and behind and not coordinator.alone:
+                self._outbox.send(peer.name, ViewUpdate(state))

@@ -20,3 +20,12 @@ class Agenda:
 
     def beat_soon(self) -> None:
         self.beats = True
+
+    def decided(self) -> None:
+        self.decides = False
+
+    def reported(self) -> None:
+        self.reports = False
+
+    def beat_sent(self) -> None:
+        self.beats = False

@@ -36,6 +36,12 @@ class OpenRequest:
     life: int = 0
     epoch: int = 0
 
+    def to_forward(self, forward: Forward) -> None:
+        self.forward = forward
+
+    def passed_to(self, by: str, life: int, epoch: int) -> None:
+        self.by, self.life, self.epoch = by, life, epoch
+
 
 class Answers:
     """open: the requests at this node that wait for an answer, by their numbers."""
@@ -47,6 +53,10 @@ class Answers:
         self.open: dict[int, OpenRequest] = {}
         self._given: dict[Requester, ForwardReply | int] = {}
         """What was answered as coordinator, or the epoch in which it is carried out."""
+
+    def expect(self, request: int, until: float) -> None:
+        """An operator at this node waits for an answer."""
+        self.open[request] = OpenRequest(until)
 
     def given(self, requester: Requester) -> ForwardReply | int | None:
         return self._given.get(requester)

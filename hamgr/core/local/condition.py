@@ -1,4 +1,4 @@
-"""How this node is, as its reports say it: on standby or not, and how healthy."""
+"""How this node is, as its reports say it: on standby or not, leaving or not, and how healthy."""
 
 from __future__ import annotations
 
@@ -21,6 +21,9 @@ class Condition:
         self.standby = standby
         self.health = 0
         self.hindrance = ""
+        self.leaving = False
+        self.farewell_until: float | None = None
+        """When it goes although somebody did not acknowledge its farewell; None before it said farewell."""
 
     def health_changed(self, score: int, detail: str, hindrance: str) -> None:
         self.hindrance = hindrance
@@ -42,3 +45,9 @@ class Condition:
 
     def write(self) -> None:
         self._disk.persist(StandbyRecord(self.standby))
+
+    def leave(self) -> None:
+        self.leaving = True
+
+    def said_farewell(self, until: float) -> None:
+        self.farewell_until = until

@@ -6,10 +6,10 @@ where whatever stands behind a record waits until that is on disk (`Persist` is 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
-from hamgr.core.effects import Announce, Effect, Kind, Send
-from hamgr.core.messages import Body
+from hamgr.core.effects import Announce, Effect, Kind, Probe, Send, StartGroup, StopGroup
+from hamgr.core.messages import Body, Resync, RetransmitRequest
 from hamgr.core.peers.delivery import Delivery
 from hamgr.core.peers.membership import Peer
 
@@ -22,21 +22,25 @@ class Outbox:
         self._delivery = delivery
         self.now = now
         self._at_once: list[Effect] = []
-        self.prompt: list[Effect] = []
+        self._prompt: list[Effect] = []
         """Announcements, and starts, stops and probes: a start that waited could be overtaken by a later stop."""
         self.ordered: list[Effect] = []
 
     def begin(self, now: float) -> None:
         """A new step, with nothing in it."""
         self.now = now
-        self._at_once, self.prompt, self.ordered = [], [], []
+        self._at_once, self._prompt, self.ordered = [], [], []
 
     def effects(self) -> list[Effect]:
-        return [*self._at_once, *self.prompt, *self.ordered]
+        return [*self._at_once, *self._prompt, *self.ordered]
 
     def at_once(self, effect: Effect) -> None:
         """It says nothing that a record of this step guards, and must not wait for a slow disk."""
         self._at_once.append(effect)
+
+    def act(self, effect: Probe | StartGroup | StopGroup) -> None:
+        """Do this with a group. It waits for no record."""
+        self._prompt.append(effect)
 
     def emit(self, effect: Effect) -> None:
         """It waits for the records before it."""
@@ -50,4 +54,25 @@ class Outbox:
 
     def tell(self, kind: Kind, text: str, node: str = "", group: str = "", link: str = "", **facts: str) -> None:
         """Announce it to people."""
-        self.prompt.append(Announce(kind, text, node, group, link, facts))
+        self._prompt.append(Announce(kind, text, node, group, link, facts))
+
+    # -- messages that were lost --------------------------------------------------------------------------------
+
+    def send_again(self, peer: Peer, missing: tuple[int, ...]) -> None:
+        again = self._delivery.again(peer.name, peer.incarnation, missing)
+        for number, body in again.messages:
+            self.at_once(Send(peer.name, peer.incarnation, body, number))
+        if again.resync:
+            self.at_once(Send(peer.name, peer.incarnation, Resync(again.resync)))
+
+    def ask_again(self) -> None:
+        for name, life in self._lives().items():
+            if missing := self._delivery.due(self.now, name, life):
+                self.at_once(Send(name, life, RetransmitRequest(missing)))
+
+    def deadlines(self) -> Iterable[float]:
+        return self._delivery.deadlines(self._lives())
+
+    def _lives(self) -> dict[str, int]:
+        """The peers that are heard, with their lives."""
+        return {peer.name: peer.incarnation for peer in self._peers.values() if peer.heard}

@@ -1,7 +1,8 @@
 """What one node does with its own groups: it obeys orders, recovers failures on the spot, and knows what runs.
 
 The rule that keeps two owners apart on this side: a group is started only under an order of the current epoch, and
-every order ends with the epoch, with the lease, or with a newer order.
+every order ends with the epoch, with the lease, or with a newer order. So that a reader can check that rule, all that
+changes the state of a group is in this one file.
 """
 
 from __future__ import annotations
@@ -11,7 +12,8 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 
 from hamgr.core.cluster import GroupSpec, GroupState
-from hamgr.core.effects import Announce, Effect, Kind, Probe, StartGroup, StopGroup
+from hamgr.core.effects import Kind, Probe, StartGroup, StopGroup
+from hamgr.core.local.outbox import Outbox
 from hamgr.core.messages import GroupReport
 from hamgr.core.reign.failures import KEPT, LONGEST
 
@@ -111,15 +113,18 @@ class LocalGroup:
 
 
 class OwnGroups:
-    """The groups of this node. Effects go to the list that each call is given; `changed` asks for a new report."""
+    """The groups of this node. `changed` asks for a new report."""
 
-    def __init__(self, me: str, groups: tuple[GroupSpec, ...], begun: Collection[str] | None = None) -> None:
+    def __init__(
+        self, me: str, outbox: Outbox, groups: tuple[GroupSpec, ...], begun: Collection[str] | None = None
+    ) -> None:
         """begun: the groups that hamgr may have started here since the boot; None: any."""
         self.me = me
+        self._outbox = outbox
         self.groups = {group.name: LocalGroup(group, begun=begun is None or group.name in begun) for group in groups}
         self.changed = False
         self.may_start = False
-        """Set by the node before each step: it holds its lease and is fit to run something."""
+        """This node holds its lease and is fit to run something."""
         self.hands_off = False
         """In maintenance, as it is on disk here, nothing is started or stopped, whatever fails."""
         self.epoch_at = 0.0
@@ -185,12 +190,21 @@ class OwnGroups:
             failed_at=group.failure_at if group.failure else 0.0,
         )
 
+    def allow_starts(self, may_start: bool) -> None:
+        self.may_start = may_start
+
+    def set_time_of_day(self, now: float, since_1970: float) -> None:
+        self.epoch_at = since_1970 - now
+
+    def report_sent(self) -> None:
+        self.changed = False
+
     def unready(self, name: str, reason: str, soon: bool) -> None:
         group = self.groups[name]
         self.changed |= (group.unready, group.soon) != (reason, soon)
         group.unready, group.soon = reason, soon
 
-    def new_epoch(self, out: list[Effect]) -> None:
+    def new_epoch(self) -> None:
         """Orders of the earlier epoch end; every group is probed anew (what runs keeps running)."""
         for name, group in self.groups.items():
             group.instruction = Instruction.NONE
@@ -199,7 +213,7 @@ class OwnGroups:
             group.probed = stuck or group.busy in (Busy.START, Busy.STOP)
             if group.busy is Busy.PROBE or (group.busy is Busy.IDLE and not stuck):
                 group.busy = Busy.PROBE
-                out.append(Probe(name))
+                self._outbox.act(Probe(name))
         self.changed = True
 
     def void_orders(self) -> None:
@@ -207,16 +221,16 @@ class OwnGroups:
         for group in self.groups.values():
             group.instruction = Instruction.NONE
 
-    def order(self, now: float, run: Collection[str], keep: Collection[str], out: list[Effect]) -> None:
+    def order(self, now: float, run: Collection[str], keep: Collection[str]) -> None:
         for name, group in self.groups.items():
             if name in run:
                 group.instruction = Instruction.RUN
             else:
                 group.instruction = Instruction.KEEP if name in keep else Instruction.RELEASE
-            self._reconcile(now, name, group, out)
+            self._reconcile(now, name, group)
         self.changed = True
 
-    def give_up(self, now: float, reason: str, out: list[Effect]) -> None:
+    def give_up(self, now: float, reason: str) -> None:
         """Stop everything, whatever its state: each group after those that were started after it. To be called again
         until all is stopped."""
         if self.hands_off:
@@ -225,7 +239,7 @@ class OwnGroups:
             group.instruction = Instruction.RELEASE
             busy = group.busy is Busy.STOP or group.state is GroupState.STOP_FAILED
             if group.active and not busy and not self._needed(name):
-                self._stop(now, name, group, reason, out)
+                self._stop(now, name, group, reason)
 
     def _needed(self, name: str) -> bool:
         """A group that was started after this one still runs here. One that can't be stopped is not waited for."""
@@ -234,7 +248,7 @@ class OwnGroups:
             for other in self.groups.values()
         )
 
-    def leave_alone(self, hands_off: bool, out: list[Effect]) -> None:
+    def leave_alone(self, hands_off: bool) -> None:
         """The maintenance begins or ends here. At its end every group is looked at, since orders that came meanwhile
         were not obeyed, and humans were at work.
 
@@ -247,9 +261,9 @@ class OwnGroups:
                 group.instruction = Instruction.NONE
             if group.busy in (Busy.IDLE, Busy.PROBE) and group.state is not GroupState.STOP_FAILED:
                 group.busy = Busy.PROBE
-                out.append(Probe(name))
+                self._outbox.act(Probe(name))
 
-    def cleanup(self, now: float, name: str, out: list[Effect]) -> None:
+    def cleanup(self, now: float, name: str) -> None:
         """An operator mended what was broken: forget the failures, try a failed stop again."""
         group = self.groups[name]
         group.barred = False
@@ -258,11 +272,11 @@ class OwnGroups:
         group.detail = group.failure = ""
         self.changed = True
         if group.state is GroupState.STOP_FAILED and not self.hands_off:
-            self._stop(now, name, group, "an operator asked for another try", out)
+            self._stop(now, name, group, "an operator asked for another try")
         else:
-            self._reconcile(now, name, group, out)
+            self._reconcile(now, name, group)
 
-    def reported(self, now: float, name: str, state: GroupState, detail: str, out: list[Effect]) -> None:
+    def reported(self, now: float, name: str, state: GroupState, detail: str) -> None:
         """The host came to the end of a probe, start or stop, or a monitor found the group failed."""
         group = self.groups[name]
         if state not in _ENDS[group.busy]:
@@ -288,21 +302,21 @@ class OwnGroups:
             group.state = GroupState.STOP_FAILED  # it was only looked at again
         group.look_at = now + LOOK_AGAIN if group.untold else float("inf")
         if state is GroupState.STARTED and was_start:
-            out.append(Announce(Kind.GROUP_STARTED, f"{name} runs on {self.me}", self.me, name))
+            self._outbox.tell(Kind.GROUP_STARTED, f"{name} runs on {self.me}", self.me, name)
         elif state is GroupState.STOPPED and was_stop:
-            out.append(Announce(Kind.GROUP_STOPPED, f"{name} is stopped on {self.me}", self.me, name))
+            self._outbox.tell(Kind.GROUP_STOPPED, f"{name} is stopped on {self.me}", self.me, name)
         elif state is GroupState.STOP_FAILED:
             text = f"{name} can't be stopped on {self.me}: {detail}"
             if not group.begun:
                 text += f"; hamgr started nothing of it there since the boot, so {self.me} need not be fenced"
-            out.append(Announce(Kind.GROUP_FAILED, text, self.me, name))
+            self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
             if group.begun:
                 self._remember(now, group, f"it can't be stopped: {detail}")
         elif state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
-            self._failed(now, name, group, out)
-        self._reconcile(now, name, group, out)
+            self._failed(now, name, group)
+        self._reconcile(now, name, group)
 
-    def unasked(self, now: float, lease_until: float, name: str, reason: str, out: list[Effect]) -> None:
+    def unasked(self, now: float, lease_until: float, name: str, reason: str) -> None:
         """The host can't begin a stop or a probe: no process can be made, say. That is no failure, and is no reason to
         fence this node. Only after its lease the stop has no more than its time: others wait for it then."""
         group = self.groups[name]
@@ -315,15 +329,15 @@ class OwnGroups:
             self.changed = True
             what = "stopped" if group.busy is Busy.STOP else "looked at"
             text = f"{name} can't be {what} on {self.me} yet, and stays as it is: {reason}; it is tried until it can"
-            out.append(Announce(Kind.WARNING, text, self.me, name))
+            self._outbox.tell(Kind.WARNING, text, self.me, name)
 
-    def _failed(self, now: float, name: str, group: LocalGroup, out: list[Effect]) -> None:
+    def _failed(self, now: float, name: str, group: LocalGroup) -> None:
         if now - group.failed_at > group.spec.failure_timeout:
             group.restarts = 0
         group.failed_at = now
         text = f"{name} failed on {self.me}: {group.detail}"
         if self.hands_off:
-            out.append(Announce(Kind.GROUP_FAILED, f"{text}; it is left as it is (maintenance)", self.me, name))
+            self._outbox.tell(Kind.GROUP_FAILED, f"{text}; it is left as it is (maintenance)", self.me, name)
             return
         self._remember(now, group, group.detail)
         if group.instruction is Instruction.KEEP:
@@ -338,13 +352,13 @@ class OwnGroups:
                 f"; it moves, and stays away from {self.me} until `hamgr cleanup {name}`;"
                 f" if no other node can run it, it is tried here again after {group.barred_until - now:g} s"
             )
-        out.append(Announce(Kind.GROUP_FAILED, text, self.me, name))
+        self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
 
     def _remember(self, now: float, group: LocalGroup, said: str) -> None:
         words = " ".join(said.split())[:LONGEST]
         group.failure, group.failure_at = words or "it said nothing", self.epoch_at + now
 
-    def _reconcile(self, now: float, name: str, group: LocalGroup, out: list[Effect]) -> None:
+    def _reconcile(self, now: float, name: str, group: LocalGroup) -> None:
         if self.hands_off:
             return
         run = group.instruction is Instruction.RUN and not group.barred and self.may_start
@@ -355,44 +369,44 @@ class OwnGroups:
             return
         if group.busy is Busy.START:
             if group.instruction is Instruction.RELEASE:
-                self._stop(now, name, group, "the coordinator asked for it", out)
+                self._stop(now, name, group, "the coordinator asked for it")
             return
         if group.state is GroupState.STOPPED and run:
-            self._start(name, group, out)
+            self._start(name, group)
         elif group.busy is Busy.PROBE:
             if group.instruction is Instruction.RELEASE and group.state in (GroupState.STARTED, GroupState.FAILED):
-                self._stop(now, name, group, "the coordinator asked for it", out)
+                self._stop(now, name, group, "the coordinator asked for it")
         elif group.state is GroupState.FAILED:
             # Nothing of a failed group is left half running, whoever is to run it next.
-            self._stop(now, name, group, "it failed", out)
+            self._stop(now, name, group, "it failed")
         elif group.state is GroupState.STARTED and (group.instruction is Instruction.RELEASE or group.barred):
-            self._stop(now, name, group, "the coordinator asked for it", out)
+            self._stop(now, name, group, "the coordinator asked for it")
 
-    def _start(self, name: str, group: LocalGroup, out: list[Effect]) -> None:
+    def _start(self, name: str, group: LocalGroup) -> None:
         group.busy = Busy.START
         group.begun = True
         group.state = GroupState.STARTING
         self.changed = True
-        out.append(Announce(Kind.GROUP_STARTING, f"starting {name} on {self.me}", self.me, name))
-        out.append(StartGroup(name))
+        self._outbox.tell(Kind.GROUP_STARTING, f"starting {name} on {self.me}", self.me, name)
+        self._outbox.act(StartGroup(name))
 
-    def _stop(self, now: float, name: str, group: LocalGroup, reason: str, out: list[Effect]) -> None:
+    def _stop(self, now: float, name: str, group: LocalGroup, reason: str) -> None:
         group.busy = Busy.STOP
         group.state = GroupState.STOPPING
         group.stop_by = now + group.spec.stop_timeout + STOP_GRACE
         self.changed = True
-        out.append(Announce(Kind.GROUP_STOPPING, f"stopping {name} on {self.me}: {reason}", self.me, name))
-        out.append(StopGroup(name))
+        self._outbox.tell(Kind.GROUP_STOPPING, f"stopping {name} on {self.me}: {reason}", self.me, name)
+        self._outbox.act(StopGroup(name))
 
-    def expire(self, now: float, out: list[Effect]) -> None:
+    def expire(self, now: float) -> None:
         for name, group in self.groups.items():
             if now >= group.stop_by:
-                self.reported(now, name, GroupState.STOP_FAILED, "the stop did not come to an end", out)
+                self.reported(now, name, GroupState.STOP_FAILED, "the stop did not come to an end")
             if now >= group.look_at:
                 group.look_at = float("inf")
                 if group.busy is Busy.IDLE:
                     group.busy = Busy.PROBE
-                    out.append(Probe(name))
+                    self._outbox.act(Probe(name))
             if group.barred and now >= group.barred_until:
                 group.barred = False
                 group.restarts = 0

@@ -60,7 +60,7 @@ class ConnectedSet:
         self._chosen &= present | mesh.unheard.keys()
         self.better = frozenset()
         if mesh.small or not (mesh.unheard or self._strained(mesh, present | coming)):
-            mesh.yielded = frozenset()
+            mesh.yield_to(frozenset())
             self.inside, self.waiting, self.outside, self.held = present, {}, {}, {}
             if enough(present):
                 self._chosen = present

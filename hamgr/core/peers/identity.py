@@ -100,6 +100,12 @@ class Newcomer:
         self._began_at = self.heard_at
         self._first_offset_us = _offset_us(self.heard_at, self.beat)
 
+    def set_waiting(self, waits: bool) -> None:
+        self.waits = waits
+
+    def refuse(self) -> None:
+        self.told = True
+
     def is_steady(self, deadtime: float) -> bool:
         """It has spoken for long, and each time of that moment: a recording does not."""
         moved = abs(self.offset_us - self._first_offset_us) / 1_000_000

@@ -6,6 +6,8 @@ talks but does not hear us is as lost as a silent one (an asymmetric partition l
 A life of a peer's daemon (its incarnation) is believed only after it echoed a heartbeat that we sent after we first
 heard of that life. Packets of earlier lives, kept and sent again by anybody, can't do that. Which of two that live
 speaks for the peer is decided in `hamgr.core.peers.identity`.
+
+All that changes a `Peer` is in this one file, so that a reader sees every way by which a node comes to count as dead.
 """
 
 from __future__ import annotations
@@ -158,6 +160,8 @@ class Membership:
         self.quiet_time = min(timing.deadtime, max(timing.warntime, 2 * timing.keepalive))
         """Seconds of silence after which the last life of a machine that has booted is over."""
         self.record = record
+        self.farewells: dict[str, tuple[int, tuple[str, ...]]] = {}
+        """Node -> the life that said farewell to us, and the groups of which it said nothing; until it is back."""
 
     def alive(self) -> list[str]:
         """The other nodes that are heard and hear us, in configuration order."""
@@ -211,6 +215,7 @@ class Membership:
                     return changes
                 peer.liveness = Liveness.ALIVE
                 self.due = now
+                self.farewells.pop(sender, None)
                 changes.append(Changed(Change.UP, sender))
             elif peer.liveness is Liveness.SUSPECT:
                 peer.liveness = Liveness.ALIVE
@@ -262,16 +267,17 @@ class Membership:
         found = succession(newcomer.life, peer.life, record, off, over, double)
         if found is Succession.TAKEN:
             return self._take(now, peer, newcomer)
-        newcomer.waits = found is Succession.WAITS
+        newcomer.set_waiting(found is Succession.WAITS)
         if newcomer.waits:
             self.due = min(self.due, peer.heard_at + self.quiet_time)
         elif not peer.heard and not newcomer.told:
-            newcomer.told = True
+            newcomer.refuse()
             return [Changed(Change.STRANGE, peer.name)]
         return []
 
     def _take(self, now: float, peer: Peer, newcomer: Newcomer) -> list[Changed]:
         was_heard = peer.heard
+        self.farewells.pop(peer.name, None)
         if peer.incarnation:
             peer.others.is_over(peer.incarnation, now)
         peer.incarnation, peer.machine = newcomer.life.incarnation, newcomer.life.machine
@@ -351,7 +357,7 @@ class Membership:
                 continue
             successor = peer.others.successor
             if successor is not None and now >= peer.heard_at + self.quiet_time:
-                successor.waits = False
+                successor.set_waiting(False)
                 if now < successor.heard_at + self.timing.deadtime:
                     changes += self._succeeds(now, peer, successor)
             silent = now - peer.heard_at
@@ -402,8 +408,9 @@ class Membership:
         peer.barrier_us = microseconds(now) + 1
         peer.others.newcomers.clear()
 
-    def left(self, name: str) -> None:
+    def left(self, name: str, untold: tuple[str, ...] = ()) -> None:
         """The peer said farewell; its incarnation will not speak again."""
+        self.farewells[name] = self.peers[name].incarnation, untold
         self._lose(self.peers[name], Liveness.LEFT)
 
     @staticmethod

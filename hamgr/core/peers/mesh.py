@@ -115,6 +115,9 @@ class Mesh:
             self.due = self._due_at(now)
         return news
 
+    def yield_to(self, better: frozenset[str]) -> None:
+        self.yielded = better
+
     def look_again(self) -> None:
         """Somebody says something else than before."""
         self.stale = True

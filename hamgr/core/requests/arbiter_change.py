@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hamgr.core.cluster_state import Stamp
 from hamgr.core.effects import Kind
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers, Requester
@@ -86,7 +85,9 @@ class ArbiterChange:
         said = self._arbitration.said
         if coordinator.draft.state.next_arbiter:
             state = coordinator.draft.published
-            if state.next_arbiter == coordinator.draft.state.next_arbiter and self._known_to_nodes(state.stamp):
+            if state.next_arbiter == coordinator.draft.state.next_arbiter and self._support.stored_by_nodes(
+                state.stamp
+            ):
                 coordinator.draft.amend(arbiter=coordinator.draft.state.next_arbiter, next_arbiter="")
                 text = f"{coordinator.draft.state.arbiter} is the cluster's arbiter"
                 self._outbox.tell(Kind.ARBITER_CHANGED, text, store=coordinator.draft.state.arbiter)
@@ -102,9 +103,6 @@ class ArbiterChange:
         ):
             coordinator.draft.amend(arbiter=said.store)
             self._agenda.decide_anew()
-
-    def _known_to_nodes(self, stamp: Stamp) -> bool:
-        return self._support.stored_by_nodes(stamp)
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: who asked is not left without an answer."""

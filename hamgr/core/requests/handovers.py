@@ -43,7 +43,7 @@ class Handovers:
         self._condition = condition
         self._leadership = leadership
         self._answers = answers
-        self.moves = moves
+        self._moves = moves
         self._standbys: dict[str, _Standby] = {}
 
     def serve_standby(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
@@ -51,7 +51,7 @@ class Handovers:
         wanted = forward.verb == Verb.STANDBY.value
         member = coordinator.members.get(target)
         if member is None:
-            self._answer(requester, False, f"{target} is not a member of the view now")
+            self._answers.answer(requester, False, f"{target} is not a member of the view now")
             return
         if wanted and forward.group not in ("", "all"):
             self._give_up(answer_by(now, forward), coordinator, requester, target, forward.group)
@@ -60,7 +60,7 @@ class Handovers:
         if stops and not forward.force:
             forced = f"hamgr standby {target} --force"
             text = f"no other node could run {in_words(stops)}. To stop what runs all the same: {forced}"
-            self._answer(requester, False, text)
+            self._answers.answer(requester, False, text)
             return
         command = Forward(forward.request, forward.verb, target, "", forward.operator)
         asked = self._standbys.get(target)
@@ -88,13 +88,13 @@ class Handovers:
         leaves = [group.name for group in selected if coordinator.view.owner(group.name) == leaving]
         moves, stuck = given_up(coordinator, leaving, leaves)
         if stuck:
-            self._answer(requester, False, f"no other node could run {in_words(stuck)}")
+            self._answers.answer(requester, False, f"no other node could run {in_words(stuck)}")
             return
         coordinator.draft.pin(moves)
         if moves:
-            self.moves.follow(until, [requester], moves)
+            self._moves.follow(until, [requester], moves)
         else:
-            self._answer(requester, True, f"{leaving} runs none of the {selection} groups")
+            self._answers.answer(requester, True, f"{leaving} runs none of the {selection} groups")
 
     def settle(self) -> None:
         """Answer those whose node has reported what was asked, or see where its groups go."""
@@ -108,10 +108,10 @@ class Handovers:
                 said = f"{target} is {word}{stops}"
                 del self._standbys[target]
                 if wish.leaves:
-                    self.moves.follow(wish.until, wish.requests, dict.fromkeys(wish.leaves, ""), target, said)
+                    self._moves.follow(wish.until, wish.requests, dict.fromkeys(wish.leaves, ""), target, said)
                 else:
                     for requester in wish.requests:
-                        self._answer(requester, True, said)
+                        self._answers.answer(requester, True, said)
 
     def release(self, coordinator: Coordinator, group: str) -> tuple[bool, str]:
         """The cluster chooses its node again; if that is another one, and it fails back, it moves."""
@@ -125,37 +125,39 @@ class Handovers:
         target = forward.node or requester.node
         member = coordinator.members.get(target)
         if coordinator.draft.state.maintenance:
-            self._answer(requester, False, "in maintenance nothing is moved: hamgr maintenance off")
+            self._answers.answer(requester, False, "in maintenance nothing is moved: hamgr maintenance off")
             return
         if member is None:
-            self._answer(requester, False, f"{target} is not a member of the view now")
+            self._answers.answer(requester, False, f"{target} is not a member of the view now")
             return
         if why := coordinator.view.resting(target):
-            self._answer(requester, False, f"{target} can't run groups now: {why}")
+            self._answers.answer(requester, False, f"{target} can't run groups now: {why}")
             return
         groups = _selected(spec, forward.group, target, giving=False)
         if [group.name for group in groups if not group.enabled] == [forward.group]:
-            self._answer(requester, False, f"{forward.group} runs nowhere: enabled = false in the configuration")
+            self._answers.answer(
+                requester, False, f"{forward.group} runs nowhere: enabled = false in the configuration"
+            )
             return
         groups = [group for group in groups if group.enabled]
         if not groups:
-            self._answer(requester, True, f"there is no {forward.group} group of {target}")
+            self._answers.answer(requester, True, f"there is no {forward.group} group of {target}")
             return
         tied = [group for group in groups if group.together_with and forward.group == group.name]
         if tied:
             leaders = " and ".join(tied[0].together_with)
-            self._answer(requester, False, f"{forward.group} runs where {leaders} runs: take that over")
+            self._answers.answer(requester, False, f"{forward.group} runs where {leaders} runs: take that over")
             return
         wanted = [group.name for group in groups if not group.together_with]
         kept = kept_from(coordinator, target, wanted)
         able = [name for name in wanted if name not in kept]
         if not able:
-            self._answer(requester, False, f"{target} can't run {in_words(kept)}")
+            self._answers.answer(requester, False, f"{target} can't run {in_words(kept)}")
             return
         coordinator.draft.pin(dict.fromkeys(able, target))
         but = {name: why for name, why in kept.items() if target in candidates_of(spec, spec.group(name))}
         said = f"not {in_words(but)}" if but else ""
-        self.moves.follow(answer_by(now, forward), [requester], dict.fromkeys(able, target), said=said)
+        self._moves.follow(answer_by(now, forward), [requester], dict.fromkeys(able, target), said=said)
 
     def refused(self, target: str, request: int, text: str) -> None:
         """The node itself says that it can't."""
@@ -165,11 +167,11 @@ class Handovers:
 
     def _end(self, target: str, done: bool, text: str) -> None:
         for requester in self._standbys.pop(target).requests:
-            self._answer(requester, done, text)
+            self._answers.answer(requester, done, text)
 
     def pulse(self, now: float) -> None:
         """Once a keepalive: repeat what is on its way, and give up what took too long."""
-        self.moves.pulse(now)
+        self._moves.pulse(now)
         for target in list(self._standbys):
             wish = self._standbys[target]
             if (
@@ -180,9 +182,6 @@ class Handovers:
                 self._end(target, False, f"{target} did not answer")
             elif target != self._me.name:
                 self._outbox.send(target, wish.forward)
-
-    def _answer(self, requester: Requester, done: bool, text: str) -> None:
-        self._answers.answer(requester, done, text)
 
 
 def _selected(spec: ClusterSpec, selection: str, node: str, giving: bool) -> list[GroupSpec]:

@@ -24,7 +24,7 @@ from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import is_overriding
 from hamgr.core.events import OperatorAsked
 from hamgr.core.fence_runs import FenceRuns
-from hamgr.core.leaving import Leaving
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
@@ -53,7 +53,7 @@ class Override:
     _arbitration: Arbitration
     _support: Support
     _doubles: Doubles
-    _leaving: Leaving
+    _condition: Condition
     _leases: Leases
     _voting: Voting
     _fence_runs: FenceRuns
@@ -90,7 +90,7 @@ class Override:
             return f"there is a quorum: {self._election.following} is coordinator of epoch {self._election.epoch}"
         if self._election.lent and self._support.authoritative():
             return f"{self._election.lender} has done so already"
-        if self._disk.failure or not self._election.initialised or self._leaving.began:
+        if self._disk.failure or not self._election.initialised or self._condition.leaving:
             return f"{self._me.name} can't vote itself: look at `hamgr status`"
         if self._catchup.outdated(self._disk.state.config):
             return f"{self._me.name} missed the configuration that the cluster runs, and may not know all of its nodes"
@@ -124,7 +124,8 @@ class Override:
         if not self._support.electorates.is_quorum(reached | lent):
             return False, "even with these votes there is no quorum: the nodes that are heard have to learn the epoch"
         who = event.operator or "an operator"
-        self._election.lent, self._election.lender, self._named = lent, who, named
+        self._election.borrow(lent, who)
+        self._named = named
         said = f"{', '.join(sorted(named)) or 'nobody'} {'are' if len(named) > 1 else 'is'} off"
         text = (
             f"{who} decides in place of {', '.join(sorted(lent))}, and says that {said}: {self._me.name} goes on alone"
@@ -153,11 +154,12 @@ class Override:
         elif self._election.lent <= heard | arbiter:
             why = "all whose votes were lent are heard again"
         else:
-            self._election.lent -= heard | arbiter
+            self._election.give_back(heard | arbiter)
         if why:
             # What he said was true then; a quorum that was away meanwhile may have let them start anew.
             self._doubles.take_back(self._named)
-            self._election.lent = self._named = frozenset()
+            self._election.give_back(self._election.lent)
+            self._named = frozenset()
             text = f"the decision of {self._election.lender} in place of a quorum ends: {why}"
             self._outbox.tell(Kind.QUORUM_OVERRIDE, text, self._me.name)
             if epochs:

@@ -19,7 +19,6 @@ from dataclasses import dataclass
 from hamgr.core.cluster_state import ConfigStamp
 from hamgr.core.effects import Kind
 from hamgr.core.electorate import ARBITER
-from hamgr.core.leaving import Leaving
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers, Requester
 from hamgr.core.local.disk import Disk
@@ -60,7 +59,7 @@ class _Push:
 
 @dataclass(eq=False, repr=False)
 class Pushing:
-    """The pushes of one node: as their coordinator, and as one that switches."""
+    """The pushes that this node carries out as coordinator, or waits for."""
 
     _me: ThisNode
     _outbox: Outbox
@@ -70,7 +69,6 @@ class Pushing:
     _leadership: Leadership
     _staged: StagedConfigs
     _support: Support
-    _leaving: Leaving
     _answers: Answers
     _maintenance: Maintenance
 
@@ -78,48 +76,12 @@ class Pushing:
         self._push: _Push | None = None
         self._carried = (0, 0.0)
         """The epoch in which we carry on a proposal that we inherited, and until when (seconds)."""
-        self._pending_since: float | None = None
 
     # -- every node ---------------------------------------------------------------------------------------------
 
-    @property
     def removes(self) -> str:
         """The node that a push of ours is to remove; "" for none."""
         return self._push.removed if self._push is not None else ""
-
-    def follow(self, now: float) -> None:
-        """Switch to what is committed: end, and start anew with it. The coordinator lets the others store it first."""
-        committed = self._disk.state.config
-        if committed.version <= self._staged.applied or committed.digest == self._me.config or not self._staged.pending:
-            self._pending_since = None
-            return
-        if self._leaving.began:
-            return
-        if self._pending_since is None:
-            self._pending_since = now
-        if self._disk.state.maintenance and (self._staged.active(committed.digest) or self._leads_others(now)):
-            return
-        self._outbox.tell(
-            Kind.CONFIG, f"{self._me.name} starts anew with configuration {committed.version}", self._me.name
-        )
-        self._leaving.begin(restart=True)
-
-    def _leads_others(self, now: float) -> bool:
-        """We are coordinator of somebody who may not have stored the commitment yet."""
-        coordinator = self._leadership.coordinator
-        assert self._pending_since is not None
-        if coordinator is None or now >= self._pending_since + PATIENCE * self._me.spec.timing.deadtime:
-            return False
-        for name in coordinator.members:
-            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
-            knows = (
-                beat is None
-                or beat.stored >= coordinator.draft.published.stamp
-                or beat.config == self._disk.state.config.digest
-            )
-            if not knows:
-                return True
-        return False
 
     def waits(self) -> list[str]:
         """What a push waits for, in sentences, as far as this node can tell."""

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from hamgr.core.cluster import Mode
-from hamgr.core.effects import Kind
 from hamgr.core.electorate import NEVER
 from hamgr.core.epochs import is_overriding
 from hamgr.core.events import Event, OperatorAsked, PacketReceived, Verb
-from hamgr.core.fence_runs import FenceRuns
 from hamgr.core.leaving import Leaving
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers, OpenRequest, Requester
@@ -22,11 +19,11 @@ from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.requests import validation
 from hamgr.core.requests.arbiter_change import ArbiterChange
+from hamgr.core.requests.fences import FenceRequests
 from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.override import Override
 from hamgr.core.requests.pushing import Pushing
-from hamgr.core.votes.doubles import Doubles
 from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
 from hamgr.core.votes.support import Support
@@ -58,10 +55,9 @@ class Requests:
     _membership: Membership
     _leadership: Leadership
     _support: Support
-    _doubles: Doubles
     _leaving: Leaving
     _override: Override
-    _fence_runs: FenceRuns
+    _fences: FenceRequests
     _answers: Answers
     _handovers: Handovers
     _maintenance: Maintenance
@@ -71,7 +67,7 @@ class Requests:
     def __post_init__(self) -> None:
         self._led = NEVER
         """When there was a coordinator last."""
-        self.fault = ""
+        self._fault = ""
         """What to answer to the request of this step in place of carrying it out, which was tried and went wrong."""
 
     def begins(self, event: Event) -> str:
@@ -86,6 +82,10 @@ class Requests:
                 return f"`{words}` of {asked.operator or 'an operator'}, from {sender}"
         return ""
 
+    def refuse_with(self, fault: str) -> None:
+        """Requests get this answer, and are not carried out; "" ends that."""
+        self._fault = fault
+
     def _known(self, requester: Requester, forward: Forward) -> bool:
         """It is answered, or this reign carries it out. A fence that another reign of ours began is never repeated."""
         answer, coordinator = self._answers.given(requester), self._leadership.coordinator
@@ -95,8 +95,8 @@ class Requests:
         return done or answer == coordinator.epoch
 
     def asked(self, now: float, event: OperatorAsked) -> None:
-        self._answers.open[event.request] = OpenRequest(now + PATIENCE)
-        wrong = self.fault or validation.fault(
+        self._answers.expect(event.request, now + PATIENCE)
+        wrong = self._fault or validation.fault(
             self._me.spec, event.verb, event.node, event.group, event.config, event.nodes, event.groups
         )
         if wrong:
@@ -121,7 +121,7 @@ class Requests:
             event.force,
             int(PATIENCE),
         )
-        self._answers.open[event.request].forward = forward
+        self._answers.open[event.request].to_forward(forward)
         if self._leadership.coordinator is not None or (
             self._election.following and not self._says_for_itself(now, event)
         ):
@@ -129,7 +129,7 @@ class Requests:
         elif event.verb is Verb.CONFIRM_FENCED and (
             self._me.spec.two_node or event.node in self._membership.doubled(now)
         ):
-            self._acknowledge_alone(event)
+            self._fences.acknowledge_alone(event)
         elif not self._between(now):
             self._answers.reply(event.request, False, self._undecided())
 
@@ -155,7 +155,7 @@ class Requests:
         following = self._election.following
         life = self._me.incarnation if following == self._me.name else self._membership.peers[following].incarnation
         known = (open_.by, open_.epoch) == (self._me.name, self._election.epoch)
-        open_.by, open_.life, open_.epoch = following, life, self._election.epoch
+        open_.passed_to(following, life, self._election.epoch)
         if self._leadership.coordinator is None:
             self._outbox.send(following, open_.forward)
         elif not known:
@@ -175,16 +175,6 @@ class Requests:
         strange = event.verb is Verb.CONFIRM_FENCED and event.node in self._membership.doubled(now)
         return strange and is_overriding(self._election.epoch)
 
-    def _acknowledge_alone(self, event: OperatorAsked) -> None:
-        """A two_node cluster that waits for the other node: the operator's word lets this one go on alone. Or another
-        machine takes the place of the one that is off, without which there is no quorum."""
-        if event.node == self._me.name or self._membership.peers[event.node].heard:
-            self._answers.reply(event.request, False, f"{event.node} is heard: it is not off")
-            return
-        self._doubles.acknowledge(event.node)
-        self._fence_runs.acknowledge(event.node, event.operator)
-        self._answers.reply(event.request, True, f"{event.node} counts as off")
-
     def forwarded(self, now: float, sender: str, forward: Forward) -> None:
         if self._leadership.coordinator is not None:
             self._serve(now, self._leadership.coordinator, sender, forward)
@@ -193,8 +183,8 @@ class Requests:
 
     def _obey(self, now: float, sender: str, forward: Forward) -> None:
         """The coordinator passes on what concerns this node itself."""
-        if self.fault:
-            self._outbox.send(sender, ForwardReply(forward.request, False, self.fault))
+        if self._fault:
+            self._outbox.send(sender, ForwardReply(forward.request, False, self._fault))
         elif forward.verb in (Verb.STANDBY.value, Verb.ONLINE.value):
             self._condition.set_standby(forward.verb == Verb.STANDBY.value)
         elif forward.verb == Verb.CLEANUP.value:
@@ -206,7 +196,7 @@ class Requests:
     def _clean(self, now: float, group: str) -> None:
         for name in self._own_groups.groups:
             if group in ("", name):
-                self._own_groups.cleanup(now, name, self._outbox.prompt)
+                self._own_groups.cleanup(now, name)
 
     def replied(self, sender: str, request: int, done: bool, text: str) -> None:
         """The coordinator answers; or a node answers the coordinator, which had passed a request on."""
@@ -228,19 +218,23 @@ class Requests:
             return
         self._answers.carried_out(requester, coordinator.epoch)
         self._agenda.decide_anew()
+        if refusal := self._refusal(coordinator, forward):
+            self._answers.answer(requester, False, refusal)
+        else:
+            self._carry_out(now, coordinator, requester, forward)
+
+    def _refusal(self, coordinator: Coordinator, forward: Forward) -> str:
         if forward.verb not in _VERBS:
-            text = f"{self._me.name} runs another version of hamgr, and does not know {forward.verb!r}"
-            self._answers.answer(requester, False, text)
-            return
-        wrong = self.fault or validation.fault(
-            self._me.spec, Verb(forward.verb), forward.node, forward.group, forward.config, (), forward.groups
+            return f"{self._me.name} runs another version of hamgr, and does not know {forward.verb!r}"
+        verb = Verb(forward.verb)
+        wrong = self._fault or validation.fault(
+            self._me.spec, verb, forward.node, forward.group, forward.config, (), forward.groups
         )
-        if wrong:
-            self._answers.answer(requester, False, wrong)
-            return
-        if coordinator.alone and Verb(forward.verb) in _TOGETHER:
-            self._answers.answer(requester, False, "that takes a quorum, and there is only an operator's override")
-            return
+        if not wrong and coordinator.alone and verb in _TOGETHER:
+            return "that takes a quorum, and there is only an operator's override"
+        return wrong
+
+    def _carry_out(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         match Verb(forward.verb):
             case Verb.STANDBY | Verb.ONLINE:
                 self._handovers.serve_standby(now, coordinator, requester, forward)
@@ -249,11 +243,11 @@ class Requests:
             case Verb.RELEASE:
                 self._answers.answer(requester, *self._handovers.release(coordinator, forward.group))
             case Verb.FENCE:
-                self._serve_fence(now, coordinator, requester, forward)
+                self._fences.serve_fence(now, coordinator, requester, forward)
             case Verb.CONFIRM_FENCED:
-                self._serve_confirmation(coordinator, requester, forward)
+                self._fences.serve_acknowledgement(coordinator, requester, forward)
             case Verb.CONFIRM:
-                self._serve_confirm(now, coordinator, requester, forward)
+                self._fences.serve_confirm(now, coordinator, requester, forward)
             case Verb.CLEANUP:
                 self._serve_cleanup(now, coordinator, requester, forward)
             case Verb.REBALANCE:
@@ -275,62 +269,6 @@ class Requests:
             return
         done, text = coordinator.rebalancing.move(forward.groups, forward.group, forward.node)
         self._answers.answer(requester, done, text)
-
-    def _serve_fence(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        target = forward.node
-        if target == self._me.name:
-            how = "stop its hamgrd, and its groups move; then say it again"
-            self._answers.answer(requester, False, f"{target} is the coordinator and does not fence itself: {how}")
-            return
-        if not self._support.authoritative():
-            self._answers.answer(requester, False, "without a quorum nobody is fenced")
-            return
-        if self._me.spec.node(target).fence_levels == 0:
-            self._answers.answer(requester, False, f"{target} has no fence device")
-            return
-        peer = self._membership.peers[target]
-        who = forward.operator or "an operator"
-        plan = coordinator.fence_plans.want(now, target, peer.incarnation, f"{who} asked for it")
-        coordinator.fence_plans.asked_for(now, plan, who)
-        plan.awaited_by(requester)
-
-    def _serve_confirm(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        """What the coordinator proposes may be done: a node be fenced, a group move."""
-        everything = not forward.node and not forward.group
-        if everything and forward.epoch != coordinator.epoch:
-            # It was meant for what another coordinator had asked: nobody has read our questions yet.
-            text = f"meanwhile {self._me.name} decides: look at what it asks (`hamgr status`), and say it again"
-            self._answers.answer(requester, False, text)
-            return
-        plans = [plan for plan in coordinator.fence_plans.open_questions() if everything or plan.node == forward.node]
-        proposed = coordinator.approvals.proposed
-        moves = {group: target for group, target in proposed.items() if everything or group == forward.group}
-        by_hand = [plan.node for plan in plans if self._me.spec.mode is Mode.MANUAL]
-        by_hand += [group for group in moves if self._me.spec.group(group).mode is Mode.MANUAL]
-        if by_hand:
-            text = f"{', '.join(by_hand)}: mode is manual: say `hamgr fence NODE`, `hamgr takeover GROUP --node NODE`"
-            self._answers.answer(requester, False, text)
-            return
-        if not plans and not moves:
-            what = f" for {forward.node or forward.group}" if not everything else ""
-            self._answers.answer(requester, False, f"nothing{what} waits for a confirmation now")
-            return
-        who = forward.operator or "an operator"
-        for plan in plans:
-            coordinator.fence_plans.confirmed(now, plan, who)
-        coordinator.draft.pin(moves)
-        told = [f"{plan.node} is to be fenced" for plan in plans]
-        told += [f"{group} is to run on {to}" for group, to in moves.items()]
-        self._outbox.tell(Kind.TAKEOVER_CONFIRMED, f"{who} confirmed: {'; '.join(told)}", operator=forward.operator)
-        self._answers.answer(requester, True, "; ".join(told))
-
-    def _serve_confirmation(self, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        if forward.node == self._me.name or self._membership.peers[forward.node].heard:
-            self._answers.answer(requester, False, f"{forward.node} is heard: it is not off")
-            return
-        coordinator.view.acknowledged(forward.node)
-        self._fence_runs.acknowledge(forward.node, forward.operator)
-        self._answers.answer(requester, True, f"{forward.node} counts as off")
 
     def _serve_cleanup(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         targets = [forward.node] if forward.node else list(coordinator.members)
@@ -368,3 +306,5 @@ class Requests:
                 self._pass_on(now, request)
             elif not open_.by and not self._between(now):
                 self._answers.reply(request, False, self._undecided())
+        self._arbiter_change.pulse(now)
+        self._pushing.pulse()

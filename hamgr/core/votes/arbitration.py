@@ -184,7 +184,7 @@ class Arbitration:
             self._agenda.decide_anew()
         claim = self._election.claim
         if claim is not None and arbiter_voted(answer, self._me.name, claim.epoch):
-            claim.arbiter_us = max(claim.arbiter_us, answer.echo_us)
+            claim.arbiter_granted(answer.echo_us)
             self.granted = (claim.epoch, answer.why)
             self._catchup.learns(answer.state)
         elif claim is not None and claim.arbiter_asked and answer.refused:
@@ -227,6 +227,11 @@ class Arbitration:
             # This epoch's vote is gone; a later one is asked for after a pause.
             self._leadership.later_epoch(now, answer.epoch)
             self._election.give_up(now)
+
+    def expire(self, now: float) -> None:
+        deadtime = self._me.spec.timing.deadtime
+        if self.connected and now - self.answered_at >= deadtime:
+            self.lost(now, f"no answer for {deadtime:g} s")
 
     def lost(self, now: float, reason: str) -> None:
         if self.connected:

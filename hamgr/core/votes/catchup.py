@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from hamgr.core.cluster_state import ClusterState, ConfigStamp, newest
+from hamgr.core.cluster_state import ClusterState, ConfigStamp
 from hamgr.core.effects import BringConfig
 from hamgr.core.electorate import Electorates
 from hamgr.core.local.disk import Disk
@@ -51,7 +51,7 @@ class CatchUp:
 
     def learns(self, state: ClusterState) -> None:
         """A voter of ours knows this state. If our file is too old to lead by it, we store it, and stand no more."""
-        self._election.merged = newest(self._election.merged, state)
+        self._election.merge(state)
         if not self.may_lead(self._election.merged):
             self._disk.store(self._election.merged)
 

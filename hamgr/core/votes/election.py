@@ -8,9 +8,10 @@ does not push epochs forward, and nobody unseats a coordinator that works.
 from __future__ import annotations
 
 import random
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
-from hamgr.core.cluster_state import ClusterState
+from hamgr.core.cluster_state import ClusterState, newest
 from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import next_of_everybody
 from hamgr.core.local.this_node import ThisNode
@@ -44,6 +45,21 @@ class Claim:
         """The arbiter is for us, and was when we had the votes that count with its own
         (`hamgr.core.votes.arbitration`)."""
         return self.arbiter_us > 0 and self.arbiter_us >= self.newest_us
+
+    def granted(self, voter: str, at_us: int) -> None:
+        self.votes[voter] = at_us
+
+    def denied(self, voter: str) -> None:
+        self.refused.add(voter)
+
+    def ask_arbiter(self) -> None:
+        self.arbiter_asked = True
+
+    def arbiter_granted(self, asked_us: int) -> None:
+        self.arbiter_us = max(self.arbiter_us, asked_us)
+
+    def forget_arbiter(self) -> None:
+        self.arbiter_us = 0
 
     def voters(self, me: str) -> set[str]:
         """Who is surely for us; me: our own name."""
@@ -113,6 +129,35 @@ class Election:
         self.claim = Claim(self.epoch, now)
         return self.claim
 
+    def vote_stored(self, epoch: int, candidate: str) -> None:
+        if self.claim is not None and self.claim.epoch == epoch and candidate == self._me.name:
+            self.claim.own = True
+
+    def merge(self, state: ClusterState) -> None:
+        """A voter of ours knows this state."""
+        self.merged = newest(self.merged, state)
+
+    def merge_anew(self, state: ClusterState) -> None:
+        """A candidature begins with what we know ourselves."""
+        self.merged = state
+
+    def win(self) -> None:
+        claim, self.claim = self.claim, None
+        assert claim is not None, f"won epoch {self.epoch} without standing in it"
+        assert claim.epoch == self.epoch, f"won epoch {claim.epoch} in epoch {self.epoch}"
+        self.following = self._me.name
+        self.votes = frozenset(claim.votes)
+
+    def follow_nobody(self) -> None:
+        self.following = ""
+
+    def drop_claim(self) -> None:
+        self.claim = None
+
+    def wait_turn(self, now: float) -> None:
+        """The candidate that we voted for gets its time."""
+        self.not_before = now + self.patience
+
     @property
     def patience(self) -> float:
         """Seconds that a candidature is given, and for which others get their turn: by rank, so that two that stand at
@@ -156,3 +201,16 @@ class Election:
         self.voted_for = candidate
         if self.claim is not None and candidate != self._me.name:
             self.claim = None
+
+    def assume_voted(self) -> None:
+        """Our last life may have voted in this epoch."""
+        self.voted_for = self.voted_for or UNKNOWN_VOTE
+
+    def become_voter(self) -> None:
+        self.initialised = True
+
+    def borrow(self, voters: frozenset[str], lender: str) -> None:
+        self.lent, self.lender = voters, lender
+
+    def give_back(self, voters: Collection[str]) -> None:
+        self.lent = self.lent.difference(voters)

@@ -27,7 +27,8 @@ from hamgr.core.messages import LearnReply, LearnRequest
 from hamgr.core.peers.membership import Membership, microseconds
 from hamgr.core.votes.arbitration import Arbitration, counts
 from hamgr.core.votes.catchup import CatchUp
-from hamgr.core.votes.election import UNKNOWN_VOTE, Election
+from hamgr.core.votes.election import Election
+from hamgr.core.votes.leadership import Leadership
 
 
 @dataclass(eq=False, repr=False)
@@ -40,6 +41,7 @@ class Learning:
     _disk: Disk
     _election: Election
     _membership: Membership
+    _leadership: Leadership
     _catchup: CatchUp
     _arbitration: Arbitration
 
@@ -56,6 +58,11 @@ class Learning:
         if not self._election.initialised and now >= self._asks_from:
             for name in self._membership.alive():
                 self._outbox.send(name, LearnRequest())
+
+    def asked_by(self, name: str) -> None:
+        """A peer wants to learn from us."""
+        if self._election.initialised:
+            self._outbox.send(name, LearnReply(self._election.epoch, self._disk.state))
 
     def told(self, now: float, name: str, reply: LearnReply) -> None:
         if not self._election.initialised and now >= self._asks_from:
@@ -80,8 +87,7 @@ class Learning:
         # By the newest voters that anybody tells of: those who did not, with our own former self, were no quorum.
         if self._catchup.electorates(state, state.electorates).would_miss(told):
             return
-        self._election.observe(epoch)
-        self._election.voted_for = self._election.voted_for or UNKNOWN_VOTE
+        self._leadership.learned(epoch)
         if state.stamp > self._disk.state.stamp:
             self._disk.persist(StateRecord(state))
         self._disk.persist(InitialisedRecord(epoch))
@@ -99,7 +105,7 @@ class Learning:
         if serial != self._writes:
             return
         self._writes = 0
-        self._election.initialised = True
+        self._election.become_voter()
         self._outbox.tell(
             Kind.STARTED, f"{self._me.name} has learned epoch {self._election.epoch} and votes", self._me.name
         )

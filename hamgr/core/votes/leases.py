@@ -6,9 +6,9 @@ import math
 from dataclasses import dataclass
 
 from hamgr.core.cluster import QuorumLoss
-from hamgr.core.effects import Kind
+from hamgr.core.effects import FeedWatchdog, Kind
 from hamgr.core.electorate import NEVER
-from hamgr.core.leaving import Leaving
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
@@ -37,7 +37,7 @@ class Leases:
     _leadership: Leadership
     _arbitration: Arbitration
     _support: Support
-    _leaving: Leaving
+    _condition: Condition
 
     def __post_init__(self) -> None:
         # A life without a watchdog may adopt what runs and has one lease to find its quorum; with one, the time in
@@ -48,6 +48,7 @@ class Leases:
         self.quorum_lost = False
         self._ever_quorate = False
         self._armed = False
+        self._fed_until = FOREVER
 
     @property
     def reset_ms(self) -> int:
@@ -78,14 +79,14 @@ class Leases:
         """Whoever voted for us did so after we asked."""
         self.until = max(self.until, asked_at + self._me.spec.timing.lease)
 
-    def fed(self) -> None:
+    def _fed(self) -> None:
         """The guard is told until when groups may run. From then on the watchdog is armed as long as this life lasts:
         only a clean end of it disarms it, and a guard that is lost later leaves it armed."""
         if self._me.watched and not self.unguarded:
             self._armed = True
 
     def may_start(self, now: float) -> bool:
-        return now < self.until and not self.unfit and not self._leaving.began
+        return now < self.until and not self.unfit and not self._condition.leaving
 
     def renew(self, now: float) -> None:
         """Count the lease from the last proof of support; without one in time, give up what runs."""
@@ -132,7 +133,7 @@ class Leases:
 
     def _give_up(self, now: float) -> None:
         if self._me.spec.on_quorum_loss is QuorumLoss.STOP:
-            self._own_groups.give_up(now, "the quorum is lost", self._outbox.prompt)
+            self._own_groups.give_up(now, "the quorum is lost")
 
     def guarded_until(self, now: float) -> float | None:
         """Until when groups may run here, and for as long as their stops may take after that; None: as was said last.
@@ -150,3 +151,17 @@ class Leases:
             # Never later than what `hamgr.core.reign.watchdogs` counts.
             return self.until + min(stop, max(LATENESS, self._me.spec.timing.keepalive))
         return self.until + stop if self._ever_quorate or not self._me.watched else None
+
+    def feed_guard(self, now: float, beat_due: bool) -> None:
+        """Once a keepalive, when the time gets shorter (before anything is started), when groups are given up, and when
+        nothing here is to be ended anymore (before others learn that a maintenance is on our disk)."""
+        until = self.guarded_until(now)
+        if until is None:
+            return
+        can_wait = until >= self._fed_until and now < self.until
+        if can_wait and not beat_due and until != FOREVER:
+            return
+        if until != self._fed_until or beat_due:
+            self._fed_until = until
+            self._fed()
+            self._outbox.at_once(FeedWatchdog(until))

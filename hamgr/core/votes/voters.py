@@ -12,7 +12,7 @@ before the push is committed. With `last_man_standing`, neither does a node that
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from hamgr.core.cluster_state import Standing
@@ -23,7 +23,6 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
-from hamgr.core.requests.pushing import Pushing
 from hamgr.core.votes.arbitration import Arbitration
 from hamgr.core.votes.support import Support
 
@@ -44,7 +43,7 @@ class Voters:
     _membership: Membership
     _arbitration: Arbitration
     _support: Support
-    _pushing: Pushing
+    _removed_by_push: Callable[[], str]
 
     def __post_init__(self) -> None:
         self._off_since: dict[str, float] = {}
@@ -117,7 +116,7 @@ class Voters:
 
     def _leaving(self, coordinator: Coordinator) -> set[str]:
         """Whom a push removes, from the first word of it until everybody runs the new file."""
-        leaving = {coordinator.draft.state.proposed.removed, self._pushing.removes}
+        leaving = {coordinator.draft.state.proposed.removed, self._removed_by_push()}
         if coordinator.draft.state.config.digest != self._me.config:
             leaving.add(coordinator.draft.state.config.removed)
         return leaving

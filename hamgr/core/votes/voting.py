@@ -10,11 +10,10 @@ from hamgr.core.cluster_state import newest
 from hamgr.core.effects import Kind, VoteRecord
 from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import is_overriding, next_of
-from hamgr.core.leaving import Leaving
 from hamgr.core.local.agenda import Agenda
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
-from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import VoteReply, VoteRequest
 from hamgr.core.peers.membership import Liveness, Membership, Peer, microseconds
@@ -24,7 +23,7 @@ from hamgr.core.votes.arbitration import Arbitration
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.doubles import Doubles
 from hamgr.core.votes.election import Claim, Election
-from hamgr.core.votes.leadership import Leadership
+from hamgr.core.votes.leadership import Leadership, Role
 from hamgr.core.votes.leases import Leases
 from hamgr.core.votes.quorum import FOREVER
 from hamgr.core.votes.support import Support
@@ -42,7 +41,6 @@ class Voting:
     _agenda: Agenda
     _disk: Disk
     _election: Election
-    _own_groups: OwnGroups
     _membership: Membership
     _mesh: Mesh
     _leadership: Leadership
@@ -50,7 +48,7 @@ class Voting:
     _arbitration: Arbitration
     _support: Support
     _doubles: Doubles
-    _leaving: Leaving
+    _condition: Condition
     _leases: Leases
 
     def __post_init__(self) -> None:
@@ -71,13 +69,10 @@ class Voting:
             # Who leads without our vote shall know what we know.
             self._outbox.send(peer.name, VoteReply(election.epoch, False, election.voted_for, self._disk.state))
             return
-        was_following = election.following
         known = election.epoch == epoch and election.voted_for == peer.name
-        election.vote(peer.name, epoch)
+        self._leadership.vote(now, peer.name, epoch)
         if not known or self._does_no_better(peer):
-            election.not_before = now + self._election.patience
-        if was_following and election.following == "":
-            self._leadership.vacate(now)
+            election.wait_turn(now)
         if not known:
             self._disk.persist(VoteRecord(epoch, peer.name))
             self._outbox.tell(Kind.VOTE_GIVEN, f"{self._me.name} votes for {peer.name} in epoch {epoch}", peer.name)
@@ -107,11 +102,11 @@ class Voting:
         claim = self._election.claim
         if claim is not None and reply.granted and reply.epoch == claim.epoch:
             if peer.name not in claim.votes or reply.state.stamp > self._election.merged.stamp:
-                claim.votes[peer.name] = microseconds(now)  # said once more, it is no younger
+                claim.granted(peer.name, microseconds(now))  # said once more, it is no younger
             self._catchup.learns(reply.state)
         elif not reply.granted:
             if claim is not None:
-                claim.refused.add(peer.name)
+                claim.denied(peer.name)
                 self._catchup.learns(reply.state)
             self._leadership.later_epoch(now, reply.epoch)
 
@@ -132,7 +127,7 @@ class Voting:
 
     def _may_stand(self, now: float, within_reach: list[str]) -> bool:
         election = self._election
-        if not election.initialised or self._disk.failure or self._leaving.until is not None:
+        if not election.initialised or self._disk.failure or self._condition.farewell_until is not None:
             return False
         if not self._doubles.taken_in:
             return False
@@ -225,33 +220,29 @@ class Voting:
         )
 
     def elect(self, now: float) -> None:
-        election = self._election
+        """Stand if it is our turn, or go on with our candidature."""
         self.due = FOREVER
-        if (self._leadership.coordinator is not None and self._support.authority()) or (
-            self._leadership.coordinator is None and election.following
-        ):
+        if self._leadership.role is Role.FOLLOWER or self._support.authoritative():
             self._enough_since = None
-            return
-        claim = election.claim
-        if claim is not None and not (is_overriding(claim.epoch) or self._doubles.taken_in):
+        elif self._election.claim is not None:
+            self._count(now, self._election.claim)
+        elif self._may_stand(now, self._within_reach()):
+            self._stand(now)
+
+    def _count(self, now: float, claim: Claim) -> None:
+        overriding = is_overriding(claim.epoch)
+        if not overriding and not self._doubles.taken_in:
             self._election.give_up(now)  # since we stood, others have told that they know another machine of our name
             return
-        if claim is not None:
-            if claim.arbiter_us and self._arbitration.answer is None:
-                claim.arbiter_us = 0  # a voter knows that another arbiter took its place
-            if self.wins(
-                claim.voters(self._me.name) | (self._election.lent if is_overriding(claim.epoch) else frozenset())
-            ):
-                if self._too_old(now, claim):
-                    self._stand(now, self._within_reach())
-                elif not self._may_learn_more(now, claim):
-                    self._win(now, claim)
-            elif now >= claim.began + self._election.patience and self._hopeless(now, claim):
-                self._election.give_up(now)
-            return
-        within_reach = self._within_reach()
-        if self._may_stand(now, within_reach):
-            self._stand(now, within_reach)
+        if self._arbitration.answer is None:
+            claim.forget_arbiter()  # a voter knows that another arbiter took its place
+        if self.wins(claim.voters(self._me.name).union(self._election.lent if overriding else ())):
+            if self._too_old(now, claim):
+                self._stand(now)
+            elif not self._may_learn_more(now, claim):
+                self._win(now, claim)
+        elif now >= claim.began + self._election.patience and self._hopeless(now, claim):
+            self._election.give_up(now)
 
     def _too_old(self, now: float, claim: Claim) -> bool:
         """Votes tell of the time when we asked for them: won so late, a reign would begin with its lease over, and
@@ -268,11 +259,9 @@ class Voting:
     def _hopeless(self, now: float, claim: Claim) -> bool:
         return not self.wins(self._hoped(now, {*self._within_reach()} - claim.refused))
 
-    def _stand(self, now: float, within_reach: list[str]) -> None:
-        if self._leadership.coordinator is not None:
-            self._leadership.vacate(now)
-        claim = self._election.stand(now)
-        self._election.merged = self._disk.state
+    def _stand(self, now: float) -> None:
+        claim = self._leadership.stand(now)
+        self._election.merge_anew(self._disk.state)
         self._outbox.tell(Kind.VOTE_ASKED, f"{self._me.name} asks for the votes of epoch {claim.epoch}", self._me.name)
         self.ask(now)
         self._disk.persist(VoteRecord(claim.epoch, self._me.name))
@@ -282,8 +271,8 @@ class Voting:
         """By an operator's word, in an epoch of our own (`hamgr.core.requests.override`): nobody else's vote is asked
         for."""
         self._leadership.lose(now)
-        claim = self._election.stand(now, next_of(self._me.spec.rank(self._me.name), self._election.epoch))
-        self._election.merged = newest(self._election.merged, self._disk.state)
+        claim = self._leadership.stand(now, next_of(self._me.spec.rank(self._me.name), self._election.epoch))
+        self._election.merge(self._disk.state)
         self._disk.persist(VoteRecord(claim.epoch, self._me.name))
         self._agenda.beat_soon()
 
@@ -301,15 +290,11 @@ class Voting:
                 self._outbox.send(name, VoteRequest(claim.epoch))
         short = not self._support.electorates.is_quorum(within_reach)
         if self._me.spec.arbiter and (short or now >= claim.began + 2 * self._me.spec.timing.keepalive):
-            claim.arbiter_asked = True
+            claim.ask_arbiter()
             self._arbitration.report(now)
 
     def _win(self, now: float, claim: Claim) -> None:
         election = self._election
-        assert election.epoch == claim.epoch, f"won epoch {claim.epoch} in epoch {election.epoch}"
-        election.claim = None
-        election.following = self._me.name
-        election.votes = frozenset(claim.votes)
         self._doubles.told(self._election.merged)
         self._membership.part_with_strangers()
         self._support.won(claim.epoch)
@@ -324,7 +309,7 @@ class Voting:
         reign = Coordinator(
             self._me, self._outbox, self._membership, epoch, voters, inherited, self._support.stored_by_quorum
         )
-        reign.view.inherit_farewells(self._leaving.heard)
+        reign.view.inherit_farewells(self._membership.farewells)
         for confirmed in self._doubles.acknowledged:
             reign.view.acknowledged(confirmed)
         why = self._arbitration.why(epoch) if claim.arbiter else ""

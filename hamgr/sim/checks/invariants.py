@@ -172,7 +172,7 @@ class Checker:
 
     def exits(self, process: Process) -> None:
         """The daemon ends by itself. In maintenance it says no farewell, and leaves what runs."""
-        if not process.node.stored.maintenance or process.node.leaving.until is not None:
+        if not process.node.stored.maintenance or process.node.condition.farewell_until is not None:
             self._leaves(self._machines[process.name])
 
     def _leaves(self, machine: Machine) -> None:

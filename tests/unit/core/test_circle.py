@@ -29,6 +29,8 @@ class Links:
     def cut(self, one: str, other: str) -> bool:
         return frozenset((one, other)) in self._cut
 
+    yield_to = Mesh.yield_to
+
     def whole(self, one: str, other: str) -> bool:
         return not self.cut(one, other) and frozenset((one, other)) not in self.healing
 

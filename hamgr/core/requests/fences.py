@@ -1,0 +1,95 @@
+"""Operators have a node fenced, say that one is off, or approve what waits for them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from hamgr.core.cluster import Mode
+from hamgr.core.effects import Kind
+from hamgr.core.events import OperatorAsked
+from hamgr.core.fence_runs import FenceRuns
+from hamgr.core.local.answers import Answers, Requester
+from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.this_node import ThisNode
+from hamgr.core.messages import Forward
+from hamgr.core.peers.membership import Membership
+from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.votes.doubles import Doubles
+from hamgr.core.votes.support import Support
+
+
+@dataclass(eq=False, repr=False)
+class FenceRequests:
+    _me: ThisNode
+    _outbox: Outbox
+    _membership: Membership
+    _support: Support
+    _doubles: Doubles
+    _fence_runs: FenceRuns
+    _answers: Answers
+
+    def serve_fence(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
+        target = forward.node
+        if target == self._me.name:
+            how = "stop its hamgrd, and its groups move; then say it again"
+            self._answers.answer(requester, False, f"{target} is the coordinator and does not fence itself: {how}")
+            return
+        if not self._support.authoritative():
+            self._answers.answer(requester, False, "without a quorum nobody is fenced")
+            return
+        if self._me.spec.node(target).fence_levels == 0:
+            self._answers.answer(requester, False, f"{target} has no fence device")
+            return
+        peer = self._membership.peers[target]
+        who = forward.operator or "an operator"
+        plan = coordinator.fence_plans.want(now, target, peer.incarnation, f"{who} asked for it")
+        coordinator.fence_plans.asked_for(now, plan, who)
+        plan.awaited_by(requester)
+
+    def serve_confirm(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
+        """What the coordinator proposes may be done: a node be fenced, a group move."""
+        everything = not forward.node and not forward.group
+        if everything and forward.epoch != coordinator.epoch:
+            # It was meant for what another coordinator had asked: nobody has read our questions yet.
+            text = f"meanwhile {self._me.name} decides: look at what it asks (`hamgr status`), and say it again"
+            self._answers.answer(requester, False, text)
+            return
+        plans = [plan for plan in coordinator.fence_plans.open_questions() if everything or plan.node == forward.node]
+        proposed = coordinator.approvals.proposed
+        moves = {group: target for group, target in proposed.items() if everything or group == forward.group}
+        by_hand = [plan.node for plan in plans if self._me.spec.mode is Mode.MANUAL]
+        by_hand += [group for group in moves if self._me.spec.group(group).mode is Mode.MANUAL]
+        if by_hand:
+            text = f"{', '.join(by_hand)}: mode is manual: say `hamgr fence NODE`, `hamgr takeover GROUP --node NODE`"
+            self._answers.answer(requester, False, text)
+            return
+        if not plans and not moves:
+            what = f" for {forward.node or forward.group}" if not everything else ""
+            self._answers.answer(requester, False, f"nothing{what} waits for a confirmation now")
+            return
+        who = forward.operator or "an operator"
+        for plan in plans:
+            coordinator.fence_plans.confirmed(now, plan, who)
+        coordinator.draft.pin(moves)
+        told = [f"{plan.node} is to be fenced" for plan in plans]
+        told += [f"{group} is to run on {to}" for group, to in moves.items()]
+        self._outbox.tell(Kind.TAKEOVER_CONFIRMED, f"{who} confirmed: {'; '.join(told)}", operator=forward.operator)
+        self._answers.answer(requester, True, "; ".join(told))
+
+    def serve_acknowledgement(self, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
+        if forward.node == self._me.name or self._membership.peers[forward.node].heard:
+            self._answers.answer(requester, False, f"{forward.node} is heard: it is not off")
+            return
+        coordinator.view.acknowledged(forward.node)
+        self._fence_runs.acknowledge(forward.node, forward.operator)
+        self._answers.answer(requester, True, f"{forward.node} counts as off")
+
+    def acknowledge_alone(self, event: OperatorAsked) -> None:
+        """A two_node cluster that waits for the other node: the operator's word lets this one go on alone. Or another
+        machine takes the place of the one that is off, without which there is no quorum."""
+        if event.node == self._me.name or self._membership.peers[event.node].heard:
+            self._answers.reply(event.request, False, f"{event.node} is heard: it is not off")
+            return
+        self._doubles.acknowledge(event.node)
+        self._fence_runs.acknowledge(event.node, event.operator)
+        self._answers.reply(event.request, True, f"{event.node} counts as off")
