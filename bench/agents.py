@@ -25,9 +25,9 @@ from pathlib import Path
 
 from hamgr.config.model import GroupConfig, OptionValue, ResourceConfig
 from hamgr.core.cluster import GroupState
-from hamgr.resources.execution import ENVIRONMENT
 from hamgr.resources.group import GroupRunner
 from hamgr.resources.program.linuxha import environment
+from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import Surroundings
 
 LIMIT_MS = 10.0

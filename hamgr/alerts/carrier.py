@@ -15,7 +15,8 @@ from typing import Any
 
 from hamgr.alerts.message import Message
 from hamgr.config.model import AlertConfig
-from hamgr.resources import execution as program
+from hamgr.resources import execution
+from hamgr.resources.program_options import ENVIRONMENT
 
 DELIVERY = "HAMGR_DELIVERY"
 """The variable with what is to be delivered. It has the names of files with secrets, and no secret."""
@@ -40,10 +41,10 @@ async def carry(alert: AlertConfig, message: Message) -> None:
     command, environment = _call(alert, message)
     try:
         async with asyncio.timeout(alert.timeout):
-            ended = await program.run(command, {**program.ENVIRONMENT, **environment})
+            ended = await execution.run(command, {**ENVIRONMENT, **environment})
     except TimeoutError:
         raise NotSent(f"no end after {alert.timeout:g} s: killed") from None
-    except program.CantRun as error:
+    except execution.CantRun as error:
         raise NotSent(str(error)) from None
     except OSError as error:
         raise NotSent(error.strerror or str(error)) from None

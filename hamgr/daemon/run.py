@@ -20,7 +20,7 @@ from hamgr.daemon.signals import end_on_signals, reload_on_hangup
 from hamgr.links.link import LinkError
 from hamgr.machine.spare import spare
 from hamgr.machine.start_priority import calm, hurry
-from hamgr.resources.systemd.drop_ins import tidy
+from hamgr.resources.systemd.tidy import tidy
 
 if TYPE_CHECKING:
     from hamgr.daemon.late import Late

@@ -22,18 +22,13 @@ from collections.abc import Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
-from types import MappingProxyType
 
 from hamgr.machine.processes import Process, of_group, still_there
 from hamgr.machine.spare import NotAsked, no_process, room_for_a_script
 from hamgr.machine.spawn import NOT_EXECUTABLE, by_shell, our_turn, why_not_loaded
 from hamgr.resources.descendants import inheriting
+from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError
-
-ENVIRONMENT: Mapping[str, str] = MappingProxyType(
-    {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C", "LC_ALL": "C"}
-)
-"""Plain, and the same whoever started the daemon."""
 
 TAIL = 4096
 """Bytes of a program's output that are kept for the explanation."""

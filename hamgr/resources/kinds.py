@@ -1,7 +1,11 @@
 """The registry: every kind of resource by its name.
 
-A module here says which keys a kind has, and is loaded with every configuration; the kind's own module, which may be
-large, is loaded when the first resource of the kind is built.
+To add a kind, make a folder for it, as `filesystem/` is one:
+
+- `kind.py` has `KIND`, a `ResourceKind`: the kind's options, and a function that builds a resource. It is loaded with
+  every configuration, so only that function imports the rest, which may be large.
+- Another module has the class with the five methods of `Resource`. It does not import `kind.py`.
+- One line here gives the kind its name.
 """
 
 from __future__ import annotations
@@ -10,13 +14,10 @@ from collections.abc import Mapping
 from types import MappingProxyType
 
 from hamgr.resources.address import kind as vip
-from hamgr.resources.check import kind as checks
+from hamgr.resources.check import kind as check
 from hamgr.resources.filesystem import kind as filesystem
 from hamgr.resources.ocf import kind as ocf
-from hamgr.resources.program import command_kind as command
-from hamgr.resources.program import linuxha_kind as heartbeat
-from hamgr.resources.program import lsb_kind as lsb
-from hamgr.resources.program import process_kind as process
+from hamgr.resources.program import command_kind, linuxha_kind, lsb_kind, process_kind
 from hamgr.resources.resource import ResourceKind
 from hamgr.resources.route import kind as route
 from hamgr.resources.systemd import kind as systemd
@@ -25,15 +26,15 @@ RESOURCE_KINDS: Mapping[str, ResourceKind] = MappingProxyType(
     {
         "vip": vip.KIND,
         "route": route.KIND,
-        "lsb": lsb.KIND,
+        "lsb": lsb_kind.KIND,
         "ocf": ocf.KIND,
-        "heartbeat": heartbeat.KIND,
-        "command": command.KIND,
-        "process": process.KIND,
+        "heartbeat": linuxha_kind.KIND,
+        "command": command_kind.KIND,
+        "process": process_kind.KIND,
         "filesystem": filesystem.KIND,
         "systemd": systemd.KIND,
-        "tcp": checks.TCP,
-        "http": checks.HTTP,
-        "check": checks.COMMAND,
+        "tcp": check.TCP,
+        "http": check.HTTP,
+        "check": check.COMMAND,
     }
 )

@@ -19,9 +19,9 @@ from typing import Protocol
 
 from hamgr.config.model import ResourceConfig
 from hamgr.machine.spare import NotAsked, lack
-from hamgr.resources.check.kind import FALL, RISE
+from hamgr.resources.check.options import FALL, RISE
 from hamgr.resources.execution import run
-from hamgr.resources.program.command import environment, words
+from hamgr.resources.program_options import environment, words
 from hamgr.resources.resource import ResourceError, ResourceStatus
 
 log = logging.getLogger(__name__)

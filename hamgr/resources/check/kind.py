@@ -10,14 +10,9 @@ from pathlib import Path
 from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.config.problems import describe
-from hamgr.resources.program.command_kind import check_environment, check_words, missing_programs
-from hamgr.resources.program.lsb_kind import check_path
+from hamgr.resources.check.options import TURNS
+from hamgr.resources.program_options import check_environment, check_path, check_words, missing_programs
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
-
-FALL, RISE = 2, 1
-"""So many bad answers in a row say that a service does not work, and so many good ones that it works again."""
-
-MOST_TURNS = 100
 
 
 def _check_ip(value: str) -> str:
@@ -77,20 +72,11 @@ def _command(config: ResourceConfig, surroundings: Surroundings) -> Resource:
     return Check(Asked(config), config)
 
 
-def _check_turns(value: int) -> str:
-    return "" if 1 <= value <= MOST_TURNS else f"1 to {MOST_TURNS}"
-
-
-_TURNS = (
-    Option("fall", int, default=FALL, check=_check_turns),
-    Option("rise", int, default=RISE, check=_check_turns),
-)
-
 TCP = ResourceKind(
     (
         Option("address", str, required=True, check=_check_ip),
         Option("port", int, required=True, check=_check_port),
-        *_TURNS,
+        *TURNS,
     ),
     _tcp,
     only_looks=True,
@@ -103,7 +89,7 @@ HTTP = ResourceKind(
         Option("host", str, check=_check_host),
         Option("verify", bool, default=True),
         Option("ca", str, check=check_path),
-        *_TURNS,
+        *TURNS,
     ),
     _http,
     _http_problems,
@@ -114,7 +100,7 @@ COMMAND = ResourceKind(
     (
         Option("command", list, required=True, check=check_words),
         Option("environment", dict, default={}, check=check_environment),
-        *_TURNS,
+        *TURNS,
     ),
     _command,
     _command_problems,

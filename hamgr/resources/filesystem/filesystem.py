@@ -13,9 +13,10 @@ import os
 from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.machine.disks import Device, number_of
-from hamgr.resources.execution import ENVIRONMENT, Unkilled, run
+from hamgr.resources.execution import Unkilled, run
 from hamgr.resources.filesystem.own_mounts import Recognition, Seen
 from hamgr.resources.filesystem.release import Release, why_in_use
+from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.start_marks import Begun, Mark
 

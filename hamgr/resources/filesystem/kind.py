@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.config.problems import describe
-from hamgr.resources.program.command_kind import SEARCHED
+from hamgr.resources.program_options import SEARCHED
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 
 _ON_DISK = re.compile(r"/dev/.+|(PART)?(LABEL|UUID)=.+|-[LU]\s*[^\s-].*")

@@ -17,10 +17,11 @@ from hamgr.config.table import did_you_mean, either
 from hamgr.core.cluster import MIN_DURATION
 from hamgr.machine.agent_xml import LONGEST, MetadataError
 from hamgr.machine.spare import NotAsked
-from hamgr.resources.execution import ENVIRONMENT, CantRun, Finished, run
+from hamgr.resources.execution import CantRun, Finished, run
 from hamgr.resources.ocf.agent import SUCCESS, Agent, clone_meta, environment, explain
 from hamgr.resources.ocf.calls import CALLS_STAND_INS
 from hamgr.resources.ocf.metadata import Metadata, Parameter, parse
+from hamgr.resources.program_options import ENVIRONMENT
 
 PATIENCE = 3.0
 """Seconds for the meta-data. The agents of Debian take 30 ms."""

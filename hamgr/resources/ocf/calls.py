@@ -16,9 +16,10 @@ from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.machine.files import private_directory
 from hamgr.resources.descendants import Offspring
-from hamgr.resources.execution import ENVIRONMENT, CantRun, Finished, Unkilled, run
+from hamgr.resources.execution import CantRun, Finished, Unkilled, run
 from hamgr.resources.ocf.agent import NOT_INSTALLED, RUN_DIRECTORY, SUCCESS, environment, explain
-from hamgr.resources.ocf.kind import agent_of, level_of, parameters_of
+from hamgr.resources.ocf.options import agent_of, level_of, parameters_of
+from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError, Surroundings
 
 NOTHING: Mapping[str, str] = MappingProxyType({})

@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping
 from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.config.problems import describe
-from hamgr.resources.ocf.agent import DEFAULT_ROOT, Agent, check_parameters, parse
-from hamgr.resources.program.lsb_kind import check_path, is_executable
+from hamgr.resources.ocf.agent import DEFAULT_ROOT, check_parameters, parse
+from hamgr.resources.ocf.options import agent_of, level_of, parameters_of
+from hamgr.resources.program_options import check_path, is_executable
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 
 
@@ -19,20 +20,6 @@ def _check_agent(value: str) -> str:
 
 def _check_level(value: int) -> str:
     return "" if 0 <= value <= 1000 else "0, 10, 20 or another level that the agent knows"
-
-
-def agent_of(options: Mapping[str, OptionValue]) -> Agent:
-    return parse(str(options["agent"]), str(options.get("ocf_root", DEFAULT_ROOT)))
-
-
-def parameters_of(options: Mapping[str, OptionValue]) -> dict[str, str]:
-    parameters = options.get("parameters", {})
-    assert isinstance(parameters, dict)
-    return parameters
-
-
-def level_of(options: Mapping[str, OptionValue]) -> int:
-    return int(str(options.get("check_level", 0)))
 
 
 def _problems_here(options: Mapping[str, OptionValue]) -> Iterable[Fact]:

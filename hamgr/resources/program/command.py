@@ -3,23 +3,9 @@
 from __future__ import annotations
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.execution import ENVIRONMENT
 from hamgr.resources.program.three_commands import ThreeCommands
+from hamgr.resources.program_options import environment, words
 from hamgr.resources.resource import Surroundings
-
-
-def words(config: ResourceConfig, key: str) -> list[str]:
-    """An option that is an array of words."""
-    value = config.options.get(key, [])
-    assert isinstance(value, list)
-    return [str(word) for word in value]
-
-
-def environment(config: ResourceConfig) -> dict[str, str]:
-    """The plain environment, with what the option `environment` adds to it."""
-    value = config.options.get("environment", {})
-    assert isinstance(value, dict)
-    return {**ENVIRONMENT, **{key: str(text) for key, text in value.items()}}
 
 
 class Command(ThreeCommands):

@@ -27,8 +27,9 @@ from pathlib import Path
 
 from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
-from hamgr.resources.execution import ENVIRONMENT, CantRun, Finished, Unkilled, run
+from hamgr.resources.execution import CantRun, Finished, Unkilled, run
 from hamgr.resources.program.lsb import DEAD_CODES
+from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.start_marks import Begun, Mark
 

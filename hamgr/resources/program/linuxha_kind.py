@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.config.problems import describe
-from hamgr.resources.program.lsb_kind import check_path, is_executable
+from hamgr.resources.program_options import check_path, is_executable
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 
 HA_DIR = "/etc/ha.d"

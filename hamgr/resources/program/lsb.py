@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from hamgr.config.model import ResourceConfig
-from hamgr.resources.execution import ENVIRONMENT
-from hamgr.resources.program.command import words
 from hamgr.resources.program.three_commands import ThreeCommands
+from hamgr.resources.program_options import ENVIRONMENT, words
 from hamgr.resources.resource import Surroundings
 
 STATUS_STOPPED = 3

@@ -18,9 +18,9 @@ from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.machine.processes import Process, of_session, parse_stat, send, still_there
 from hamgr.machine.spawn import NOT_EXECUTABLE, NOT_FOUND, our_turn
+from hamgr.resources import program_options
 from hamgr.resources.descendants import Offspring, inheriting
 from hamgr.resources.execution import KILL_WAIT, CantRun, Finished, exit_of, why_not_run
-from hamgr.resources.program import command
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.start_marks import Mark, machine_life
 
@@ -49,8 +49,8 @@ class ForegroundProgram:
     """Options: command, environment, output, settle."""
 
     def __init__(self, config: ResourceConfig, surroundings: Surroundings) -> None:
-        self._command = command.words(config, "command")
-        self._environment = command.environment(config)
+        self._command = program_options.words(config, "command")
+        self._environment = program_options.environment(config)
         self._output = str(config.options.get("output", NOWHERE))
         self._settle = float(str(config.options["settle"]))
         self._patience = config.stop_timeout * PATIENCE_SHARE

@@ -8,8 +8,7 @@ from pathlib import Path
 from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.config.problems import describe
-from hamgr.resources.program.command_kind import check_environment, check_words, missing_programs
-from hamgr.resources.program.lsb_kind import check_path
+from hamgr.resources.program_options import check_environment, check_path, check_words, missing_programs
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 
 

@@ -50,14 +50,3 @@ def strays(directory: Path, units: Collection[str]) -> Iterator[Path]:
     for file in directory.glob("*.d/*-hamgr.conf"):
         if file.name == FORMER or (file.name == DROP_IN and file.parent.name.removesuffix(".d") not in units):
             yield file
-
-
-async def tidy(directory: Path = DIRECTORY) -> None:
-    """Remove those that no resource of this daemon wrote; to be called when all are prepared.
-
-    One that is left orders a unit that is stopped by a script now to be stopped after hamgrd, which waits for it.
-    """
-    if next(strays(directory, ()), None) is not None:
-        from hamgr.resources.systemd.units import remove_strays
-
-        await remove_strays()

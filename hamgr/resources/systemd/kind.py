@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 import subprocess
@@ -14,10 +13,7 @@ from hamgr.config.kinds import Fact
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 from hamgr.resources.systemd import unit_timeouts
-
-TYPES = ("service", "socket", "mount", "automount", "swap", "target", "timer", "path")
-"""Of units that have a start and a stop of their own (systemd.unit(5)); the first is what a name without a type means.
-"""
+from hamgr.resources.systemd.unit_names import TYPES, full_name, installed_as
 
 _NAME = re.compile(r"[A-Za-z0-9:_.\\@-]{1,255}", re.ASCII)
 
@@ -41,24 +37,6 @@ NOT_USABLE = {
     "error": ("which can't be read", "a unit that systemd can load: see `systemctl status`"),
 }
 """Of LoadState."""
-
-
-def full_name(unit: str) -> str:
-    """With its type: "nginx" is "nginx.service"."""
-    stem, _, kind = unit.rpartition(".")
-    return unit if stem and kind in TYPES else f"{unit}.{TYPES[0]}"
-
-
-def installed_as(alias: str, directories: Iterable[Path]) -> list[str]:
-    """Whose unit files, in these directories, say `Alias=` with this name. Reads the disk."""
-    found = set()
-    for directory in directories:
-        for file in directory.glob(f"*.{alias.rpartition('.')[2]}"):
-            with contextlib.suppress(OSError):
-                lines = [line for line in file.read_text(errors="replace").splitlines() if line.startswith("Alias")]
-                if any(alias in line.partition("=")[2].split() for line in lines):
-                    found.add(file.name)
-    return sorted(found - {alias})
 
 
 def _check_unit(value: str) -> str:

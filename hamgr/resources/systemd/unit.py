@@ -13,7 +13,7 @@ from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.start_marks import Mark, Names
 from hamgr.resources.systemd import drop_ins
 from hamgr.resources.systemd.dbus import CallFailed
-from hamgr.resources.systemd.kind import full_name
+from hamgr.resources.systemd.unit_names import full_name
 from hamgr.resources.systemd.unit_parts import Sight, whole_of
 from hamgr.resources.systemd.unit_timeouts import DAEMON
 from hamgr.resources.systemd.units import DOWN, UP, Places, Unit, Units, join, leave

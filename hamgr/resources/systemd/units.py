@@ -21,7 +21,7 @@ from jeepney import DBusAddress
 from hamgr.resources.resource import ResourceError
 from hamgr.resources.systemd import drop_ins
 from hamgr.resources.systemd.dbus import BUS, CallFailed, Connection, Disconnected, connect
-from hamgr.resources.systemd.kind import installed_as
+from hamgr.resources.systemd.unit_names import installed_as
 
 log = logging.getLogger(__name__)
 

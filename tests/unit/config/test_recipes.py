@@ -10,7 +10,7 @@ import pytest
 from hamgr.config.toml import load, warnings
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.resources.ocf.advice import mistakes
-from hamgr.resources.ocf.kind import agent_of, parameters_of
+from hamgr.resources.ocf.options import agent_of, parameters_of
 
 DOCS = Path(__file__).parents[3] / "docs"
 

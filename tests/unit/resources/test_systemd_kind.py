@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hamgr.resources.systemd.kind import KIND, full_name
+from hamgr.resources.systemd.kind import KIND
+from hamgr.resources.systemd.unit_names import full_name
 
 CHECK = {option.name: option.check for option in KIND.options}
 
