@@ -41,7 +41,7 @@ class Outcome:
     changed: bool = False
 
 
-class JoinDesk:
+class JoinHandler:
     def __init__(self, registry: Registry, terms: Terms) -> None:
         self._registry = registry
         self._terms = terms

@@ -15,7 +15,7 @@ from itertools import accumulate
 from typing import Any
 
 from arbiter.etcd.client import Etcd, Put, Unknown
-from arbiter.etcd.leadership import Leads
+from arbiter.etcd.leadership import Leadership
 from arbiter.votes.store import StoreError
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.state.store import state_from_json, state_to_json
@@ -59,9 +59,9 @@ async def names_in(etcd: Etcd) -> list[str]:
 class EtcdKeeper:
     alone = False
 
-    def __init__(self, etcd: Etcd, leads: Leads) -> None:
+    def __init__(self, etcd: Etcd, leadership: Leadership) -> None:
         self._etcd = etcd
-        self._leads = leads
+        self._leadership = leadership
         self.identity = ""
         self._revisions: dict[str, int] = {}
         self._looking: dict[str, asyncio.Future[VoteBook | None]] = {}
@@ -95,10 +95,10 @@ class EtcdKeeper:
         """Within the time allowed, an outcome that is not known is looked up before anything else is done."""
         until = time.monotonic() + self._etcd.config.timeout
         key, value = self._key(cluster), book_to_bytes(book)
-        lead = self._leads.key(cluster)
+        lead = self._leadership.key(cluster)
         while True:
             # The lead may be another one of ours meanwhile; the book is still to be the one that was decided on.
-            unchanged = [(key, self._revisions[cluster]), (lead, self._leads.held(cluster))]
+            unchanged = [(key, self._revisions[cluster]), (lead, self._leadership.held(cluster))]
             try:
                 revision = await self._put(Put(key, value, unchanged))
             except Unknown:
@@ -143,10 +143,10 @@ class EtcdKeeper:
         self._writer = None
 
     def _check_lead(self, cluster: str, owner: Any) -> None:
-        held = self._leads.held(cluster)
+        held = self._leadership.held(cluster)
         if held and owner is not None and int(owner.mod_revision) == held:
             return
-        self._leads.lost(cluster, taken=owner is not None)
+        self._leadership.lost(cluster, taken=owner is not None)
         where = json.loads(owner.value)["address"] if owner is not None else "nobody"
         raise Moved(f"cluster {cluster} is not led from here anymore, but by {where}")
 
@@ -165,7 +165,7 @@ class EtcdKeeper:
             while self._looking and len(batch) < MOST_AT_ONCE:
                 cluster = next(iter(self._looking))
                 batch[cluster] = self._looking.pop(cluster)
-            keys = [key for cluster in batch for key in (self._key(cluster), self._leads.key(cluster))]
+            keys = [key for cluster in batch for key in (self._key(cluster), self._leadership.key(cluster))]
             try:
                 found = await self._etcd.get(*keys)
             except StoreError as error:
@@ -189,5 +189,5 @@ class EtcdKeeper:
             if task is not None:
                 task.cancel()
                 await asyncio.gather(task, return_exceptions=True)
-        await self._leads.close()
+        await self._leadership.close()
         await self._etcd.close()

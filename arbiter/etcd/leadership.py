@@ -37,7 +37,7 @@ class Lead:
     revision: int
 
 
-class Leads:
+class Leadership:
     """What this process leads, and whom it asks for the rest."""
 
     def __init__(self, etcd: Etcd) -> None:

@@ -44,7 +44,7 @@ class TurnedAway(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Guest:
+class Client:
     """Who is on a stream. node: whom the certificate names, "" without one: then any that the cluster's keys seal for.
     serial: of the certificate."""
 
@@ -57,14 +57,14 @@ class Guest:
         return frozenset({self.node}) if self.serial else None
 
 
-class Door:
+class Admission:
     """static: the clusters with a key file. roll: those that were enrolled, as of now."""
 
     def __init__(self, static: Collection[str], roll: Roll | None = None) -> None:
         self.static = frozenset(static)
         self.roll = roll or Roll()
 
-    def admit(self, context: Context) -> Guest:
+    def admit(self, context: Context) -> Client:
         """Raises TurnedAway."""
         if shown := certificate_of(context):
             return self._certified(shown, dict(context.invocation_metadata() or ()).get(RELAYED))
@@ -72,9 +72,9 @@ class Door:
         named = dict(context.invocation_metadata() or ()).get(CLUSTER)
         if not isinstance(named, str) or named not in self.static:
             raise TurnedAway(RejectReason.OTHER_CLUSTER.value)
-        return Guest(named)
+        return Client(named)
 
-    def _certified(self, pem: bytes, relayed: object) -> Guest:
+    def _certified(self, pem: bytes, relayed: object) -> Client:
         """The handshake has proved that one of our authorities signed it; what counts is what we wrote down of it.
 
         relayed: the serial number of whom another arbiter process has let in, and passes on to us."""
@@ -85,16 +85,16 @@ class Door:
         found = self.roll.certificates.get(serial)
         if found is None:
             raise TurnedAway("this certificate is not known here (a backup was restored, or the cluster forgotten)")
-        guest = Guest(found.cluster, found.node, serial)
-        if objection := self.objection(guest):
+        client = Client(found.cluster, found.node, serial)
+        if objection := self.objection(client):
             raise TurnedAway(objection)
-        return guest
+        return client
 
-    def objection(self, guest: Guest) -> str:
-        """Why a guest that was let in may stay no longer; "" if he may."""
-        if not guest.serial:
-            return "" if guest.cluster in self.static else RejectReason.OTHER_CLUSTER.value
-        found = self.roll.certificates.get(guest.serial)
-        if found is None or guest.cluster not in self.roll.clusters:
-            return f"cluster {guest.cluster} is not enrolled here any more"
+    def objection(self, client: Client) -> str:
+        """Why a client that was let in may stay no longer; "" if it may."""
+        if not client.serial:
+            return "" if client.cluster in self.static else RejectReason.OTHER_CLUSTER.value
+        found = self.roll.certificates.get(client.serial)
+        if found is None or client.cluster not in self.roll.clusters:
+            return f"cluster {client.cluster} is not enrolled here any more"
         return found.objection(time.time())

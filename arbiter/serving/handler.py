@@ -44,7 +44,7 @@ class NodeSession:
             self.closing.set_result(reason)
 
 
-class ClusterDesk:
+class ClusterHandler:
     """Performs one call after the other; a vote is kept before anything behind it is said.
 
     What waits while a vote is written is kept to the newest of its kind: a report says all that the older ones of the

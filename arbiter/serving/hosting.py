@@ -17,9 +17,9 @@ import grpc
 
 from arbiter.config import ArbiterConfig, host_of, load_all_keys, port_of
 from arbiter.enrolment.authority import OwnCertificate, own_certificate
-from arbiter.enrolment.joining import JoinDesk, Terms
+from arbiter.enrolment.joining import JoinHandler, Terms
 from arbiter.enrolment.registry import Changed, Registry, RegistryError, Roll, Unanswered
-from arbiter.serving.admission import Door
+from arbiter.serving.admission import Admission
 from arbiter.serving.control import Control
 from arbiter.serving.handshakes import listen_to_grpc
 from arbiter.serving.join_port import JoinPort
@@ -125,7 +125,7 @@ def _ensure_authority(registry: Registry) -> None:
         registry.ensure_authority()
 
 
-MakeService = Callable[[Mapping[str, Keys], Door, Refusals, Explanations], ArbiterService]
+MakeService = Callable[[Mapping[str, Keys], Admission, Refusals, Explanations], ArbiterService]
 
 
 def service_of(config: ArbiterConfig) -> MakeService:
@@ -134,8 +134,8 @@ def service_of(config: ArbiterConfig) -> MakeService:
         from arbiter.serving.sharing import SharedService
 
         etcd = config.etcd
-        return lambda keys, door, refusals, explanations: SharedService(
-            keys, etcd, int(port_of(config.tls_listen)), door, config.limits, refusals, explanations
+        return lambda keys, admission, refusals, explanations: SharedService(
+            keys, etcd, int(port_of(config.tls_listen)), admission, config.limits, refusals, explanations
         )
     store = SqliteStore(config.state_dir)
     if store.put_back:
@@ -145,8 +145,8 @@ def service_of(config: ArbiterConfig) -> MakeService:
             store.put_back,
             ENOUGH,
         )
-    return lambda keys, door, refusals, explanations: ArbiterService(
-        keys, SqliteKeeper(store), door, config.limits, refusals, explanations
+    return lambda keys, admission, refusals, explanations: ArbiterService(
+        keys, SqliteKeeper(store), admission, config.limits, refusals, explanations
     )
 
 
@@ -165,13 +165,13 @@ class Host:
         self._tasks: set[asyncio.Task[Any]] = set()
         self._turn = asyncio.Lock()
         self.refusals = Refusals()
-        self._door = Door(keys, registry.load())
+        self._admission = Admission(keys, registry.load())
         self._explanations = Explanations(config.state_dir)
-        self._service = make(keys, self._door, self.refusals, self._explanations)
+        self._service = make(keys, self._admission, self.refusals, self._explanations)
         self._plain: grpc.aio.Server | None = None
         self._tls: grpc.aio.Server | None = None
         terms = Terms(int(port_of(config.tls_listen)), config.certificate_days, config.limits.nodes)
-        self._joining = JoinPort(JoinDesk(registry, terms), self.refusals, lambda: self._soon(self.refresh()))
+        self._joining = JoinPort(JoinHandler(registry, terms), self.refusals, lambda: self._soon(self.refresh()))
         self._control = Control(self._answer)
 
     async def open(self) -> None:
@@ -181,7 +181,7 @@ class Host:
             self._add_port("listen", self._config.listen, None)
             await self._plain.start()
         await self._control.listen(self._config.state_dir)
-        await self._use(self._door.roll)
+        await self._use(self._admission.roll)
         self._soon(self._watch())
         self._soon(keep_telling())
 
@@ -226,8 +226,8 @@ class Host:
             return await self._use(roll)
 
     async def _use(self, roll: Roll) -> list[str]:
-        self._door.roll = roll
-        enrolled = {name: cluster.seal for name, cluster in roll.clusters.items() if name not in self._door.static}
+        self._admission.roll = roll
+        enrolled = {name: cluster.seal for name, cluster in roll.clusters.items() if name not in self._admission.static}
         new = {name: seal for name, seal in enrolled.items() if self._enrolled.get(name) != seal}
         gone = self._enrolled.keys() - enrolled.keys()
         self._enrolled = enrolled
@@ -326,7 +326,7 @@ class Host:
                 return {"refused": "unknown request"}
 
     async def _forget(self, cluster: str) -> dict[str, Any]:
-        if cluster in self._door.static:
+        if cluster in self._admission.static:
             return {"refused": f"cluster {cluster} is in {self._config.path}: take it out, and restart hamgr-arbiter"}
         try:
             await asyncio.to_thread(self._registry.forget, cluster)

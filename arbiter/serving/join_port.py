@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Callable
 
 from arbiter.enrolment.authority import OwnCertificate, own_certificate
-from arbiter.enrolment.joining import JoinDesk
+from arbiter.enrolment.joining import JoinHandler
 from arbiter.enrolment.registry import RegistryError, Roll
 from arbiter.serving.refusals import Refusals
 
@@ -49,8 +49,8 @@ def server_context(roll: Roll, own: OwnCertificate) -> ssl.SSLContext:
 class JoinPort:
     """changed: called after the registry was changed."""
 
-    def __init__(self, desk: JoinDesk, refusals: Refusals, changed: Callable[[], None]) -> None:
-        self._desk = desk
+    def __init__(self, handler: JoinHandler, refusals: Refusals, changed: Callable[[], None]) -> None:
+        self._handler = handler
         self._refusals = refusals
         self._changed = changed
         self._server: asyncio.Server | None = None
@@ -111,7 +111,7 @@ class JoinPort:
         certificate = shown.getpeercert(binary_form=True)
         try:
             async with self._asking:  # SQLite has one writer
-                outcome = await asyncio.to_thread(self._desk.answer, request, certificate, source)
+                outcome = await asyncio.to_thread(self._handler.answer, request, certificate, source)
         except RegistryError as error:
             self._refusals.note("joining", f"the registry can't be used: {error}", source)
             return b'{"refused": "the arbiter can\'t read or write its registry; its log says why"}\n'

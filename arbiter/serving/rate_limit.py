@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 BURST = 1.0
-"""Seconds for which a stream may be ahead of its pace: a few reports at once are nothing."""
+"""Seconds for which a stream may be ahead of its rate: a few reports at once are nothing."""
 
 
-class Pace:
+class RateLimit:
     """Of one stream (a leaky bucket, as ITU-T I.371 has it)."""
 
     def __init__(self) -> None:

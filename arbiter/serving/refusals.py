@@ -9,10 +9,10 @@ from collections.abc import Callable
 log = logging.getLogger("hamgr-arbiter")
 
 LOG_INTERVAL = 10.0
-"""Seconds between two log lines about the same reason; about any reason, at a door of strangers."""
+"""Seconds between two log lines about the same reason; about any reason, where strangers come."""
 
 FOR_STRANGERS = frozenset({"joining"})
-"""Doors that everybody may knock at, so that the reasons are the sender's choice."""
+"""Ports that everybody may call, so that the reasons are the sender's choice."""
 
 MOST_REASONS = 256
 """Different reasons that are counted; what comes then is counted as "other": names in them are the sender's choice."""
@@ -25,7 +25,7 @@ class Refusals:
         self._said: dict[str, tuple[float, int]] = {}
 
     def note(self, where: str, reason: str, source: str = "") -> None:
-        """where: at which door."""
+        """where: at which port, or in which step."""
         key = f"{where}: {reason}"
         if key not in self.counts and len(self.counts) >= MOST_REASONS:
             key = f"{where}: other"

@@ -13,9 +13,9 @@ import grpc
 
 from arbiter.config import Limits
 from arbiter.enrolment.authority import OwnCertificate
-from arbiter.serving.admission import Door, Guest, TurnedAway, certificate_of, source_of
-from arbiter.serving.handler import ClusterDesk, NodeSession
-from arbiter.serving.rate_limit import Pace
+from arbiter.serving.admission import Admission, Client, TurnedAway, certificate_of, source_of
+from arbiter.serving.handler import ClusterHandler, NodeSession
+from arbiter.serving.rate_limit import RateLimit
 from arbiter.serving.refusals import Refusals
 from arbiter.votes.keeper import Keeper
 from hamgr.core.messages import ArbiterReport
@@ -48,23 +48,23 @@ class ArbiterService(pb_grpc.ArbiterServicer):
         self,
         keys: Mapping[str, Keys],
         keeper: Keeper,
-        door: Door | None = None,
+        admission: Admission | None = None,
         limits: Limits | None = None,
         refusals: Refusals | None = None,
         explanations: Explanations | None = None,
     ) -> None:
         self.keeper = keeper
         self._explanations = explanations
-        self._door = door or Door(keys)
+        self._admission = admission or Admission(keys)
         self._limits = limits or Limits()
         self.refusals = refusals or Refusals()
         self.counters = Counters()
         self._silent: dict[str, dict[asyncio.Task[str], None]] = {}
-        self._guests: dict[asyncio.Task[str], Guest] = {}
+        self._clients: dict[asyncio.Task[str], Client] = {}
         self._streams: dict[str, dict[str, list[asyncio.Task[str]]]] = {}
         self._ended: dict[asyncio.Task[str], tuple[grpc.StatusCode, str]] = {}
         self._incarnation = secrets.randbits(63) | 1
-        self._desks: dict[str, ClusterDesk] = {}
+        self._handlers: dict[str, ClusterHandler] = {}
         self.serve(keys)
 
     # -- sessions -----------------------------------------------------------------------------------------------
@@ -74,21 +74,21 @@ class ArbiterService(pb_grpc.ArbiterServicer):
     ) -> None:
         """Writes what goes out itself: to yield it to gRPC costs a task and a wait for each answer."""
         try:
-            guest = self._door.admit(context)
+            client = self._admission.admit(context)
         except TurnedAway as turned_away:
             self.refusals.note("session", str(turned_away), context.peer())
             # A certificate that was good in the handshake says who it is; he may not, all the same.
             code = grpc.StatusCode.PERMISSION_DENIED if certificate_of(context) else grpc.StatusCode.UNAUTHENTICATED
             await context.abort(code, str(turned_away))
-        desk = self._desks[guest.cluster]
+        handler = self._handlers[client.cluster]
         opened: asyncio.Future[NodeSession] = asyncio.get_running_loop().create_future()
-        reader = asyncio.create_task(self._read(guest, desk, request_iterator, source_of(context), opened))
-        self._guests[reader] = guest
+        reader = asyncio.create_task(self._read(client, handler, request_iterator, source_of(context), opened))
+        self._clients[reader] = client
         try:
             waited: set[asyncio.Future[Any]] = {reader, opened}
-            self._admit(reader, guest)
+            self._admit(reader, client)
             await asyncio.wait(waited, timeout=FIRST_REPORT, return_when=asyncio.FIRST_COMPLETED)
-            self._known(reader, guest)
+            self._known(reader, client)
             if not reader.done() and not opened.done():
                 await context.abort(grpc.StatusCode.UNAUTHENTICATED, f"no report within {FIRST_REPORT:g} s")
             if opened.done() and not reader.done():
@@ -103,9 +103,9 @@ class ArbiterService(pb_grpc.ArbiterServicer):
             if found := reader.result():
                 await context.abort(grpc.StatusCode.UNAUTHENTICATED, found)
         finally:
-            self._leave(reader, guest)
+            self._leave(reader, client)
             if opened.done() and not opened.cancelled():
-                desk.ended(opened.result())
+                handler.ended(opened.result())
 
     @staticmethod
     async def _write(
@@ -124,18 +124,18 @@ class ArbiterService(pb_grpc.ArbiterServicer):
 
     async def _read(
         self,
-        guest: Guest,
-        desk: ClusterDesk,
+        client: Client,
+        handler: ClusterHandler,
         frames: AsyncIterator[pb.Frame],
         source: str,
         opened: asyncio.Future[NodeSession],
     ) -> str:
         """Take reports until the stream ends; returns why it must be ended, or ""."""
         session: NodeSession | None = None
-        pace = Pace()
+        limit = RateLimit()
         async for frame in frames:
             try:
-                packet = desk.codec.unseal(LINK, frame.data, guest.speakers).packet
+                packet = handler.codec.unseal(LINK, frame.data, client.speakers).packet
             except Rejected as rejected:
                 self.counters.rejected(LINK, rejected.reason, source)
                 if rejected.reason in ENDS_STREAM:
@@ -145,17 +145,17 @@ class ArbiterService(pb_grpc.ArbiterServicer):
                 if session is None or (session.node, session.incarnation) != (packet.sender, packet.incarnation):
                     if session is not None:
                         return "one stream carries one life of one node"
-                    if refused := self._open(guest.cluster, packet.sender):
+                    if refused := self._open(client.cluster, packet.sender):
                         return refused
                     session = NodeSession(packet.sender, packet.incarnation, source)
                     opened.set_result(session)
-                if packet.to_incarnation == desk.codec.incarnation:
-                    desk.report(session, packet.body)
+                if packet.to_incarnation == handler.codec.incarnation:
+                    handler.report(session, packet.body)
                 else:
                     # Meant for an earlier life of ours, or not for any: it may be a recording of a life that is over.
                     # The answer tells our life, and only to a life that lives; what counts is said again to it.
-                    desk.greet(session)
-            if wait := pace.wait(time.monotonic(), self._share(guest.cluster)):
+                    handler.greet(session)
+            if wait := limit.wait(time.monotonic(), self._share(client.cluster)):
                 await asyncio.sleep(wait)
         return ""
 
@@ -166,15 +166,15 @@ class ArbiterService(pb_grpc.ArbiterServicer):
         streams = sum(map(len, self._streams.get(cluster, {}).values()))
         return self._limits.reports / max(1, streams)
 
-    def _admit(self, reader: asyncio.Task[str], guest: Guest) -> None:
+    def _admit(self, reader: asyncio.Task[str], client: Client) -> None:
         """Count a stream that has said nothing yet. Those of one cluster don't push those of another out."""
-        silent = self._silent.setdefault(guest.cluster if guest.serial else "", {})
-        if len(silent) >= (SILENT_OF_A_CLUSTER if guest.serial else self._limits.strangers):
+        silent = self._silent.setdefault(client.cluster if client.serial else "", {})
+        if len(silent) >= (SILENT_OF_A_CLUSTER if client.serial else self._limits.strangers):
             self._end(next(iter(silent)), grpc.StatusCode.RESOURCE_EXHAUSTED, "too many streams without a report")
         silent[reader] = None
 
-    def _known(self, reader: asyncio.Task[str], guest: Guest) -> None:
-        pool = guest.cluster if guest.serial else ""
+    def _known(self, reader: asyncio.Task[str], client: Client) -> None:
+        pool = client.cluster if client.serial else ""
         silent = self._silent.get(pool, {})
         silent.pop(reader, None)
         if not silent:
@@ -195,46 +195,46 @@ class ArbiterService(pb_grpc.ArbiterServicer):
 
     def _end(self, reader: asyncio.Task[str], code: grpc.StatusCode, reason: str) -> None:
         self._ended[reader] = (code, reason)
-        guest = self._guests[reader]
-        self._known(reader, guest)
-        self._close_stream(reader, guest)
+        client = self._clients[reader]
+        self._known(reader, client)
+        self._close_stream(reader, client)
         reader.cancel()
 
-    def _leave(self, reader: asyncio.Task[str], guest: Guest) -> None:
-        self._known(reader, guest)
-        self._close_stream(reader, guest)
-        self._guests.pop(reader, None)
+    def _leave(self, reader: asyncio.Task[str], client: Client) -> None:
+        self._known(reader, client)
+        self._close_stream(reader, client)
+        self._clients.pop(reader, None)
         self._ended.pop(reader, None)
         reader.cancel()
 
-    def _close_stream(self, reader: asyncio.Task[str], guest: Guest) -> None:
-        nodes = self._streams.get(guest.cluster, {})
+    def _close_stream(self, reader: asyncio.Task[str], client: Client) -> None:
+        nodes = self._streams.get(client.cluster, {})
         for node, streams in list(nodes.items()):
             if reader in streams:
                 streams.remove(reader)
             if not streams:
                 del nodes[node]
         if not nodes:
-            self._streams.pop(guest.cluster, None)
+            self._streams.pop(client.cluster, None)
 
     # -- clusters -----------------------------------------------------------------------------------------------
 
     def serve(self, keys: Mapping[str, Keys]) -> None:
         """Serve these clusters too, with these keys from now on."""
         for cluster, found in keys.items():
-            if cluster in self._desks:
-                self._desks[cluster].codec.reload(found.keys, found.active)
+            if cluster in self._handlers:
+                self._handlers[cluster].codec.reload(found.keys, found.active)
             else:
                 codec = Codec(cluster, ARBITER, found.keys, found.active, self._incarnation)
                 explained = self._explanations.keep if self._explanations is not None else None
-                self._desks[cluster] = ClusterDesk(cluster, codec, self.keeper, explained)
+                self._handlers[cluster] = ClusterHandler(cluster, codec, self.keeper, explained)
 
     async def drop(self, clusters: Iterable[str]) -> None:
-        """Serve these no longer. `look` has ended their streams before, if the door has no room for them any more."""
+        """Serve these no longer. `look` has ended their streams before, if they are no longer admitted."""
         for cluster in clusters:
-            desk = self._desks.pop(cluster, None)
-            if desk is not None:
-                await desk.close()
+            handler = self._handlers.pop(cluster, None)
+            if handler is not None:
+                await handler.close()
 
     def present(self, own: OwnCertificate, bundle: str) -> None:
         """What this process shows from now on, and whom it believes; of use when there are others like it."""
@@ -242,29 +242,29 @@ class ArbiterService(pb_grpc.ArbiterServicer):
     def look(self) -> list[str]:
         """End the streams of whoever may stay no longer; returns the reasons, one for each."""
         reasons = []
-        for reader, guest in list(self._guests.items()):
-            if (objection := self._door.objection(guest)) and not reader.done():
+        for reader, client in list(self._clients.items()):
+            if (objection := self._admission.objection(client)) and not reader.done():
                 self._end(reader, grpc.StatusCode.PERMISSION_DENIED, objection)
                 reasons.append(objection)
         return reasons
 
     @property
     def clusters(self) -> frozenset[str]:
-        return frozenset(self._desks)
+        return frozenset(self._handlers)
 
     @property
     def healthy(self) -> bool:
         """Whether every vote that was asked for lately could be kept."""
-        return not any(desk.trouble for desk in self._desks.values())
+        return not any(handler.trouble for handler in self._handlers.values())
 
     def facts(self, cluster: str) -> list[dict[str, Any]]:
         """What is known of each node of a cluster since the arbiter started."""
-        desk = self._desks.get(cluster)
-        return [] if desk is None else desk.facts()
+        handler = self._handlers.get(cluster)
+        return [] if handler is None else handler.facts()
 
     async def close(self) -> None:
-        for desk in self._desks.values():
-            await desk.close()
+        for handler in self._handlers.values():
+            await handler.close()
         await self.keeper.close()
         if self._explanations is not None:
             await self._explanations.close()

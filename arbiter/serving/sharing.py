@@ -14,8 +14,8 @@ from arbiter.enrolment.authority import OwnCertificate
 from arbiter.etcd.client import Etcd
 from arbiter.etcd.config import EtcdConfig
 from arbiter.etcd.keeper import EtcdKeeper
-from arbiter.etcd.leadership import Lead, Leads
-from arbiter.serving.admission import RELAYED, Guest, TurnedAway, certificate_of, source_of
+from arbiter.etcd.leadership import Lead, Leadership
+from arbiter.serving.admission import RELAYED, Client, TurnedAway, certificate_of, source_of
 from arbiter.serving.relay import Ended, OutOfReach, Passed, Relay
 from arbiter.serving.service import FIRST_REPORT, ArbiterService
 from arbiter.votes.store import StoreError
@@ -37,28 +37,28 @@ class SharedService(ArbiterService):
         besides."""
         self._tls_port = tls_port
         etcd = Etcd(config)
-        self._leads = Leads(etcd)
+        self._leadership = Leadership(etcd)
         self._relay = Relay()
         self._settling: set[asyncio.Task[None]] = set()
         self._unheard = 0
         """Sessions to be passed on whose node has not been answered yet: nobody has vouched for them."""
-        super().__init__(keys, EtcdKeeper(etcd, self._leads), *more)
+        super().__init__(keys, EtcdKeeper(etcd, self._leadership), *more)
 
     async def Session(  # type: ignore[override]
         self, request_iterator: AsyncIterator[pb.Frame], context: Context
     ) -> None:
         metadata = dict(context.invocation_metadata() or ())
-        guest = self._guest(context, str(metadata.get(CLUSTER, "")))
-        cluster = guest.cluster
-        if cluster not in self._desks:
+        client = self._client(context, str(metadata.get(CLUSTER, "")))
+        cluster = client.cluster
+        if cluster not in self._handlers:
             await super().Session(request_iterator, context)
             return
         try:
-            lead = await self._leads.of(cluster)
+            lead = await self._leadership.of(cluster)
             if lead.address and RELAYED in metadata:
                 await context.abort(grpc.StatusCode.UNAVAILABLE, f"{lead.address} leads cluster {cluster} now")
             if lead.address:
-                await self._elsewhere(guest, lead, request_iterator, context)
+                await self._elsewhere(client, lead, request_iterator, context)
             else:
                 await super().Session(request_iterator, context)
         except StoreError as error:
@@ -66,23 +66,23 @@ class SharedService(ArbiterService):
         except Ended as ended:
             await context.abort(ended.code, str(ended))
 
-    def _guest(self, context: Context, named: str) -> Guest:
+    def _client(self, context: Context, named: str) -> Client:
         """Whose session it is; of nobody, if its certificate is not good."""
         if not certificate_of(context):
-            return Guest(named)
+            return Client(named)
         try:
-            return self._door.admit(context)
+            return self._admission.admit(context)
         except TurnedAway:
-            return Guest("")  # it is refused with the reason, by the one who admits sessions
+            return Client("")  # it is refused with the reason, by the one who admits sessions
 
     def present(self, own: OwnCertificate, bundle: str) -> None:
         self._relay.credentials = grpc.ssl_channel_credentials(bundle.encode(), own.key, own.chain)
 
-    def _where(self, guest: Guest, lead: Lead) -> str:
+    def _where(self, client: Client, lead: Lead) -> str:
         """Enrolled clusters are served at another port: the same on all hosts."""
-        return f"{lead.address.rpartition(':')[0]}:{self._tls_port}" if guest.serial else lead.address
+        return f"{lead.address.rpartition(':')[0]}:{self._tls_port}" if client.serial else lead.address
 
-    async def _elsewhere(self, guest: Guest, lead: Lead, frames: AsyncIterator[pb.Frame], context: Context) -> None:
+    async def _elsewhere(self, client: Client, lead: Lead, frames: AsyncIterator[pb.Frame], context: Context) -> None:
         """What the process that leads the cluster answers; or ours, if that one is out of reach and we come to lead."""
         if self._unheard >= MAX_STRANGERS:
             await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, "too many streams without a report")
@@ -94,7 +94,7 @@ class SharedService(ArbiterService):
                     first = await anext(frames)
             except (TimeoutError, StopAsyncIteration):
                 await context.abort(grpc.StatusCode.UNAUTHENTICATED, f"no report within {FIRST_REPORT:g} s")
-            passed = await self._passed_on(guest, lead, first, source_of(context))
+            passed = await self._passed_on(client, lead, first, source_of(context))
             if passed is None:
                 await super().Session(_together(first, frames), context)
                 return
@@ -106,19 +106,19 @@ class SharedService(ArbiterService):
         finally:
             self._unheard -= unheard
 
-    async def _passed_on(self, guest: Guest, lead: Lead, first: pb.Frame, source: str) -> Passed | None:
+    async def _passed_on(self, client: Client, lead: Lead, first: pb.Frame, source: str) -> Passed | None:
         """None if the process that leads was out of reach, and we lead in its place."""
-        where = self._where(guest, lead)
-        opening = asyncio.create_task(self._relay.open(where, guest.cluster, guest.serial, source, first))
+        where = self._where(client, lead)
+        opening = asyncio.create_task(self._relay.open(where, client.cluster, client.serial, source, first))
         try:
             return await asyncio.shield(opening)
         except OutOfReach:
-            if await self._leads.seize(guest.cluster, lead):
+            if await self._leadership.seize(client.cluster, lead):
                 return None
-            raise StoreError(f"{lead.address} leads cluster {guest.cluster}, and can't be reached from here") from None
+            raise StoreError(f"{lead.address} leads cluster {client.cluster}, and can't be reached from here") from None
         except asyncio.CancelledError:
             # The node has less patience than we: what comes of it is of use when it is back.
-            settling = asyncio.create_task(self._settle(opening, guest.cluster, lead))
+            settling = asyncio.create_task(self._settle(opening, client.cluster, lead))
             self._settling.add(settling)
             settling.add_done_callback(self._settling.discard)
             raise
@@ -128,7 +128,7 @@ class SharedService(ArbiterService):
             (await opening).close()
         except OutOfReach:
             with contextlib.suppress(StoreError):
-                await self._leads.seize(cluster, lead)
+                await self._leadership.seize(cluster, lead)
         except Ended:
             pass  # it is there
 

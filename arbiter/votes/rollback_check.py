@@ -15,7 +15,7 @@ _FORM = "hamgr-arbiter votes.db %020d %020d\n"
 _BYTES = len(_FORM % (0, 0))
 
 
-class Mark:
+class RollbackCheck:
     """The file of one state directory. Raises OSError."""
 
     def __init__(self, state_dir: Path, database: Path) -> None:

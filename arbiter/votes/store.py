@@ -11,7 +11,7 @@ import uuid
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from arbiter.votes.rollback_check import Mark
+from arbiter.votes.rollback_check import RollbackCheck
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.machine.files import close_to_others, private_directory, private_file
 from hamgr.state.store import state_from_json, state_to_json
@@ -59,7 +59,7 @@ class SqliteStore:
     def __init__(self, state_dir: Path, shared: bool = False) -> None:
         self._where = state_dir / DATABASE
         self._lock = -1
-        self._mark: Mark | None = None
+        self._rollback_check: RollbackCheck | None = None
         self._written = 0
         self.put_back = ""
         try:
@@ -82,7 +82,7 @@ class SqliteStore:
             self._db.execute("pragma synchronous = full")
             counted = self._prepare()
             if not shared:
-                self._guard(state_dir, counted)
+                self._check_rollback(state_dir, counted)
         except (sqlite3.Error, OSError) as error:
             if self._lock >= 0:
                 os.close(self._lock)
@@ -98,16 +98,16 @@ class SqliteStore:
         self._db.execute("alter table votes add column written integer not null default 0")
         return False
 
-    def _guard(self, state_dir: Path, counted: bool) -> None:
+    def _check_rollback(self, state_dir: Path, counted: bool) -> None:
         """Let no record vote that somebody put back."""
         ((self._written, records),) = self._db.execute("select coalesce(max(written), 0), count(*) from votes")
-        self._mark = Mark(state_dir, self._where)
-        if records and counted and (objection := self._mark.objection(self._written)):
+        self._rollback_check = RollbackCheck(state_dir, self._where)
+        if records and counted and (objection := self._rollback_check.objection(self._written)):
             self.put_back = objection
             self._written += 1
             self._db.execute("update votes set voter = 0, written = ?", (self._written,))
-        self._mark.note(self._written)
-        self._mark.sync()
+        self._rollback_check.note(self._written)
+        self._rollback_check.sync()
 
     def _identify(self) -> str:
         found = self._db.execute("select value from meta where key = 'identity'").fetchone()
@@ -164,8 +164,8 @@ class SqliteStore:
             finally:
                 if self._db.in_transaction:
                     self._db.execute("rollback")
-            if self._mark is not None:
-                self._mark.note(written)
+            if self._rollback_check is not None:
+                self._rollback_check.note(written)
         except (sqlite3.Error, OSError) as error:
             raise self._failed(error) from error
         self._written = written
@@ -178,9 +178,9 @@ class SqliteStore:
 
     def close(self) -> None:
         self._db.close()
-        if self._mark is not None:
-            self._mark.close()
-            self._mark = None
+        if self._rollback_check is not None:
+            self._rollback_check.close()
+            self._rollback_check = None
         if self._lock >= 0:
             os.close(self._lock)
             self._lock = -1

@@ -94,7 +94,7 @@ def disown() -> None:
         resource.setrlimit(resource.RLIMIT_RTTIME, (hard, hard))
 
 
-class Offspring:
+class Descendants:
     """mark: the path of the resource's mark, which no other resource on this machine has."""
 
     def __init__(self, mark: Path) -> None:

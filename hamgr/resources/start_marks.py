@@ -15,7 +15,7 @@ from pathlib import Path
 
 from hamgr.machine.files import private_directory
 from hamgr.machine.processes import Process, find, of_group, parse_stat, send, still_there
-from hamgr.resources.descendants import Offspring
+from hamgr.resources.descendants import Descendants
 from hamgr.resources.execution import CantRun, Unkilled
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
@@ -30,7 +30,7 @@ SIZE = 1024
 """Bytes of a mark, which holds a line of /proc/PID/stat at most."""
 
 
-class Mark:
+class StartMark:
     """One file in the state directory: the life of the machine, and a text. What is not async is for a thread."""
 
     def __init__(self, surroundings: Surroundings, resource: str) -> None:
@@ -98,13 +98,13 @@ class Begun:
     of what will run. So the process of a start notes itself, and the next hamgrd ends it before it does anything else.
     """
 
-    def __init__(self, mark: Mark) -> None:
+    def __init__(self, mark: StartMark) -> None:
         self._mark = mark
         self._noted = False
         self._settled = False
         self._over: bool | None = None
         """`is_over`; None until it was looked for."""
-        self.offspring = Offspring(mark.path)
+        self.descendants = Descendants(mark.path)
         self._look: asyncio.Task[None] | None = None
 
     async def reserve(self) -> None:
@@ -124,7 +124,7 @@ class Begun:
                 await self.over()
             raise
         self._noted = False
-        self.offspring.hears(ResourceStatus.RUNNING)
+        self.descendants.hears(ResourceStatus.RUNNING)
         await self.found_running()
 
     async def hindrance(self) -> str:
@@ -162,7 +162,7 @@ class Begun:
         if not self._noted:
             self._noted = True
             # Beside what goes on: no client waits for it.
-            self._look = asyncio.create_task(self.offspring.look())
+            self._look = asyncio.create_task(self.descendants.look())
             await self._mark.write_if_it_can(lambda: self._mark.write(BEGUN))
 
     async def over(self) -> None:
@@ -177,30 +177,30 @@ class Begun:
             with contextlib.suppress(ResourceError, TimeoutError):
                 async with asyncio.timeout(DISK_WAIT):
                     mark = await asyncio.to_thread(self._mark.read)
-                    self._over = mark == ENDED or (mark == "" and not await self.offspring.alive())
+                    self._over = mark == ENDED or (mark == "" and not await self.descendants.alive())
         return self._over is True
 
     async def left(self) -> str:
         """Processes of a start that no stop came after, whatever the script says; "" if none is known."""
-        return "" if await self.is_over() else await self.offspring.left()
+        return "" if await self.is_over() else await self.descendants.left()
 
     async def gone(self) -> bool:
         """Nothing of it can run here, by all that hamgr knows itself. It makes an answer of what a script says that may
         be broken: "dead", which is also how a shell ends that does not understand its script."""
-        return await self.is_over() or await self.offspring.gone()
+        return await self.is_over() or await self.descendants.gone()
 
     async def nothing_can_run(self) -> bool:
         """As `is_over`; raises ResourceError if the disk has an error."""
         return await self.is_over() or await asyncio.to_thread(self._mark.read) == ENDED
 
 
-class Names:
+class StartedNames:
     """What hamgr's starts brought up here since the boot, by name: it may still run when nothing names it any more.
 
     The disk may hang or be full: then what this hamgrd knows itself must do, and no start waits for long.
     """
 
-    def __init__(self, mark: Mark) -> None:
+    def __init__(self, mark: StartMark) -> None:
         self._mark = mark
         self._known: tuple[str, ...] = ()
         self._read = self._written = False

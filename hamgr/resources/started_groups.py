@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from hamgr.resources.resource import ResourceError, Surroundings
-from hamgr.resources.start_marks import BEGUN, ENDED, Mark
+from hamgr.resources.start_marks import BEGUN, ENDED, StartMark
 from hamgr.state.store import StateStore
 
 NOTED = "starts_noted"
@@ -26,7 +26,7 @@ class StartRecord:
 
     def __init__(self, state_dir: Path, group: str) -> None:
         # No resource has an empty name.
-        self._mark = Mark(Surroundings(group=group, state_dir=state_dir), "")
+        self._mark = StartMark(Surroundings(group=group, state_dir=state_dir), "")
         self._turn = threading.Lock()
         self._newest = 0
 

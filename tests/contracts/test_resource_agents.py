@@ -18,7 +18,7 @@ import pytest
 from hamgr.config.model import ResourceConfig
 from hamgr.machine.processes import find, of_session
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf import calls
 from hamgr.resources.resource import Explaining, Resource, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED
@@ -108,7 +108,7 @@ servers = pytest.mark.parametrize(
 
 @pytest.fixture
 def build(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[str, dict[str, str]], Resource]:
-    monkeypatch.setattr(ocf_calls, "RUN_DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(calls, "RUN_DIRECTORY", tmp_path / "run")
 
     def make(agent: str, parameters: dict[str, str]) -> Resource:
         options = {"agent": f"ocf:heartbeat:{agent}", "parameters": parameters}

@@ -18,7 +18,7 @@ from hamgr.config.model import ResourceConfig
 from hamgr.config.toml import load
 from hamgr.links.keyfile import write_key_file
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf import calls
 from hamgr.resources.resource import Resource, ResourceError, ResourceStatus, Surroundings
 
 AGENTS = Path("/usr/lib/ocf/resource.d/heartbeat")
@@ -56,7 +56,7 @@ Declare = Callable[[str], ResourceConfig]
 def declare(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Declare:
     """`declare('agent = "ocf:heartbeat:Dummy"')`: a resource that the configuration and its agent approve of."""
     (tmp_path / "run").mkdir()
-    monkeypatch.setattr(ocf_calls, "RUN_DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(calls, "RUN_DIRECTORY", tmp_path / "run")
     write_key_file(tmp_path / "key")
 
     def make(keys: str) -> ResourceConfig:

@@ -164,7 +164,7 @@ def _threads() -> ThreadPoolExecutor:
     return ThreadPoolExecutor(MOST_THREADS, "check")
 
 
-class Asked:
+class CheckCommand:
     """Options: command, environment. The service runs while the command ends with 0."""
 
     host = ""

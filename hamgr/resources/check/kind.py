@@ -67,9 +67,9 @@ def _http(config: ResourceConfig, surroundings: Surroundings) -> Resource:
 
 
 def _command(config: ResourceConfig, surroundings: Surroundings) -> Resource:
-    from hamgr.resources.check.check import Asked, Check
+    from hamgr.resources.check.check import Check, CheckCommand
 
-    return Check(Asked(config), config)
+    return Check(CheckCommand(config), config)
 
 
 TCP = ResourceKind(

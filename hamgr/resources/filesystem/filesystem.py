@@ -14,11 +14,11 @@ from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.machine.disks import Device, number_of
 from hamgr.resources.execution import Unkilled, run
-from hamgr.resources.filesystem.own_mounts import Recognition, Seen
+from hamgr.resources.filesystem.own_mounts import OwnMounts, Seen
 from hamgr.resources.filesystem.release import Release, why_in_use
 from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.start_marks import Begun, Mark
+from hamgr.resources.start_marks import Begun, StartMark
 
 PATIENCE_SHARE = 0.9
 """Of the stop time-out: so that the reason is told, and not only that the time was up."""
@@ -48,9 +48,9 @@ class Filesystem:
         self._patience = config.stop_timeout * PATIENCE_SHARE
         self._probe_patience = config.monitor_timeout * PROBE_SHARE
         self._tell = surroundings.tell
-        self._begun = Begun(Mark(surroundings, config.name))
+        self._begun = Begun(StartMark(surroundings, config.name))
         # No name of a resource has a dot in it.
-        self._recognition = Recognition(self._device, self._directory, Mark(surroundings, f"{config.name}.disk"))
+        self._own_mounts = OwnMounts(self._device, self._directory, StartMark(surroundings, f"{config.name}.disk"))
         self._unkilled = Unkilled()
         self._asking = Unkilled()
         self.reason = ""
@@ -60,13 +60,13 @@ class Filesystem:
 
     async def prepare(self) -> None:
         await self._begun.reserve()
-        await asyncio.to_thread(self._recognition.mark.reserve)
+        await asyncio.to_thread(self._own_mounts.mark.reserve)
 
     # -- start ----------------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
         await self._unkilled.gone()
-        seen = await self._recognition.look()
+        seen = await self._own_mounts.look()
         if self._judge(seen) is ResourceStatus.RUNNING:
             return
         if self.reason:
@@ -96,31 +96,31 @@ class Filesystem:
             command += ["-o", self._options]
         command += [self._device.named, self._directory]
         async with self._begun.start() as noted:
-            await self._recognition.expect(before)
+            await self._own_mounts.expect(before)
             finished = await run(command, unkilled=self._unkilled, noted=noted)
-        seen = await self._recognition.look()
+        seen = await self._own_mounts.look()
         if finished.code != 0:
             if seen.here is None and before.last is None:
-                await self._recognition.forget()
+                await self._own_mounts.forget()
             raise ResourceError(f"mount of {self._device.named} on {self._directory} {finished}")
         if seen.here is not None and seen.here.id not in {mount.id for mount in before.mounts}:
             # Whatever the kernel calls it: it is what mount(8) has mounted for us.
-            await self._recognition.found(seen.here)
-            seen = await self._recognition.look()
+            await self._own_mounts.found(seen.here)
+            seen = await self._own_mounts.look()
         if self._judge(seen) is not ResourceStatus.RUNNING:
             raise ResourceError(self.reason or f"mount ended with 0, but {self._directory} has nothing mounted on it")
 
     # -- status ---------------------------------------------------------------------------------------------------
 
     async def status(self) -> ResourceStatus:
-        seen = await self._recognition.look()
+        seen = await self._own_mounts.look()
         found = self._judge(seen)
         if hindrance := self._unkilled.reason or await self._begun.hindrance():
             self.reason = hindrance
         elif found is ResourceStatus.RUNNING:
             self.reason = await self._unreadable() if self._probe else ""
             if seen.here is not None and (seen.last is None or not seen.last.has(seen.here)):
-                await self._recognition.found(seen.here)
+                await self._own_mounts.found(seen.here)
         elif found is ResourceStatus.STOPPED:
             self.reason = await why_in_use(seen, self._asking, self._probe_patience)
         return ResourceStatus.FAILED if self.reason else found
@@ -166,9 +166,9 @@ class Filesystem:
     async def stop(self) -> None:
         await self._begun.end_earlier()
         await self._unkilled.gone()
-        release = Release(self._recognition, self._unkilled, self._asking, self._tell, self._force, self._patience)
+        release = Release(self._own_mounts, self._unkilled, self._asking, self._tell, self._force, self._patience)
         await release.run()
-        await self._recognition.forget()
+        await self._own_mounts.forget()
 
     async def close(self) -> None:
         return

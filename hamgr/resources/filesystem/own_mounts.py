@@ -13,7 +13,7 @@ from functools import cached_property
 from hamgr.machine.disks import Device, Disk, Number, is_here, number_of, same_data
 from hamgr.machine.mounts import Mount, mounted, top, without_links
 from hamgr.resources.resource import ResourceError
-from hamgr.resources.start_marks import DISK_WAIT, Mark
+from hamgr.resources.start_marks import DISK_WAIT, StartMark
 
 MOST_DISKS = 40
 """As many have room in a mark. Those of a larger btrfs are all known as long as it is mounted."""
@@ -104,12 +104,12 @@ def numbers_of(mount: Mount) -> set[Number]:
 
 
 @dataclass
-class Recognition:
+class OwnMounts:
     """Looks, and remembers. directory: as configured."""
 
     device: Device
     directory: str
-    mark: Mark
+    mark: StartMark
     last: Mounted | None = None
     _recalled: bool = False
     _real: str = field(init=False)

@@ -29,7 +29,7 @@ from hamgr.machine.processes import (
 )
 from hamgr.resources.execution import Unkilled, run
 from hamgr.resources.filesystem import exclusive, unmounting
-from hamgr.resources.filesystem.own_mounts import Recognition, Seen
+from hamgr.resources.filesystem.own_mounts import OwnMounts, Seen
 from hamgr.resources.resource import ResourceError
 
 TERM_SHARE = 0.4
@@ -67,7 +67,7 @@ class Release:
     """One stop. asking: what hangs of questions to the disk. force: who uses it is ended. had: whether the resource may
     have been mounted here since the boot."""
 
-    recognition: Recognition
+    own_mounts: OwnMounts
     unkilled: Unkilled
     asking: Unkilled
     tell: Callable[[Kind, str], None]
@@ -94,7 +94,7 @@ class Release:
             pause = min(2 * pause, LONGEST_PAUSE)
 
     async def _try(self, left: float) -> Obstacle | None:
-        seen = await self.recognition.look()
+        seen = await self.own_mounts.look()
         self.had = self.had or seen.last is not None
         # A btrfs tells its other disks only as long as it is mounted.
         self._disks |= seen.disks
@@ -102,7 +102,7 @@ class Release:
             self.had = True
             if obstacle := await self._unmount(seen, ours[-1]):
                 return obstacle
-            seen = await self.recognition.look()
+            seen = await self.own_mounts.look()
         return await self._elsewhere(seen, max(left, PAUSE))
 
     async def _unmount(self, seen: Seen, mount: Mount) -> Obstacle | None:
@@ -124,7 +124,7 @@ class Release:
         if self._disks and answer.free:
             return None
         if answer.held and (layers := layered_on(seen.mounts, seen.directory)):
-            return await self._unmount(seen, layers[0]) or await self._elsewhere(await self.recognition.look(), left)
+            return await self._unmount(seen, layers[0]) or await self._elsewhere(await self.own_mounts.look(), left)
         copies = await asyncio.to_thread(copies_elsewhere, seen, self._disks, answer) if self._disks or self.had else []
         for process, mounts in copies:
             if obstacle := await self._unmount_there(process, mounts):

@@ -15,7 +15,7 @@ from types import MappingProxyType
 from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.machine.files import private_directory
-from hamgr.resources.descendants import Offspring
+from hamgr.resources.descendants import Descendants
 from hamgr.resources.execution import CantRun, Finished, Unkilled, run
 from hamgr.resources.ocf.agent import NOT_INSTALLED, RUN_DIRECTORY, SUCCESS, environment, explain
 from hamgr.resources.ocf.options import agent_of, level_of, parameters_of
@@ -54,7 +54,7 @@ class Calls:
         self._unkilled = Unkilled()
         self._started = False
         self._run_directory = RUN_DIRECTORY
-        self.offspring = Offspring(surroundings.state_dir / f"ocf/{self.instance}")
+        self.descendants = Descendants(surroundings.state_dir / f"ocf/{self.instance}")
 
     async def prepare(self) -> None:
         otherwise = self._around.state_dir / "resource-agents"
@@ -99,7 +99,7 @@ class Calls:
 
     async def _run(self, action: str, meta: Mapping[str, str]) -> Finished:
         changes = None if action == "monitor" else self._unkilled
-        number = self.offspring.number if action == "start" else 0
+        number = self.descendants.number if action == "start" else 0
         return await run(self._command(action), self._environment(action, meta), unkilled=changes, number=number)
 
     def _environment(self, action: str, meta: Mapping[str, str]) -> dict[str, str]:
@@ -149,7 +149,7 @@ class Calls:
 
     async def left(self) -> str:
         """Processes of a start that no stop came after, whatever the agent says; "" if none is known."""
-        return await self.offspring.left() if await self.begun() else ""
+        return await self.descendants.left() if await self.begun() else ""
 
     # -- attributes ---------------------------------------------------------------------------------------------
 

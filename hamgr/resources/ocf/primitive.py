@@ -39,13 +39,13 @@ class Ocf:
     async def start(self) -> None:
         await self._calls.started_here()
         await self._calls.succeed("start")
-        self._calls.offspring.hears(ResourceStatus.RUNNING)
+        self._calls.descendants.hears(ResourceStatus.RUNNING)
         self._calls.role = "running"
 
     async def stop(self) -> None:
         self._calls.role = ""
         until = asyncio.get_running_loop().time() + self._patience
-        await self._calls.offspring.stop(self._stop, self._asked, until, begun=await self._calls.begun())
+        await self._calls.descendants.stop(self._stop, self._asked, until, begun=await self._calls.begun())
         await self._calls.stopped_here()
 
     async def _stop(self) -> None:
@@ -57,16 +57,16 @@ class Ocf:
         """What the agent says."""
         code, _said = await self._calls.monitor()
         runs = code in (SUCCESS, DEGRADED)
-        return self._calls.offspring.hears(ResourceStatus.RUNNING if runs else ResourceStatus.STOPPED)
+        return self._calls.descendants.hears(ResourceStatus.RUNNING if runs else ResourceStatus.STOPPED)
 
     async def status(self) -> ResourceStatus:
         code, said = await self._calls.monitor()
         if code in (SUCCESS, DEGRADED):
-            self._calls.offspring.hears(ResourceStatus.RUNNING)
+            self._calls.descendants.hears(ResourceStatus.RUNNING)
             await self._found_running()
             self._note_degraded(code == DEGRADED, said)
             return ResourceStatus.RUNNING
-        self._calls.offspring.hears(ResourceStatus.STOPPED)
+        self._calls.descendants.hears(ResourceStatus.STOPPED)
         self.reason = said
         if code == NOT_RUNNING and (left := await self._calls.left()):
             self.reason = f"{said}; but it left {left} running"

@@ -31,7 +31,7 @@ from hamgr.resources.execution import CantRun, Finished, Unkilled, run
 from hamgr.resources.program.lsb import DEAD_CODES
 from hamgr.resources.program_options import ENVIRONMENT
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.start_marks import Begun, Mark
+from hamgr.resources.start_marks import Begun, StartMark
 
 INIT_DIR = Path("/etc/init.d")
 SCRIPTS = "resource.d"
@@ -88,7 +88,7 @@ def says_dead(finished: Finished) -> bool:
     return finished.code in DEAD_CODES and not said_running
 
 
-class HeartbeatScript:
+class LinuxHaScript:
     """Options: script (a name, or an absolute path), args, directory (Heartbeat's own, with resource.d in it)."""
 
     def __init__(self, config: ResourceConfig, surroundings: Surroundings) -> None:
@@ -99,7 +99,7 @@ class HeartbeatScript:
         self._args = [str(arg) for arg in args]
         self._patience = config.stop_timeout * PATIENCE_SHARE
         self._environment = environment(self._directory, surroundings.node)
-        self._mark = Mark(surroundings, config.name)
+        self._mark = StartMark(surroundings, config.name)
         self._stop_timeout = config.stop_timeout
         self._begun = Begun(self._mark)
         self._unkilled = Unkilled()
@@ -128,7 +128,7 @@ class HeartbeatScript:
         until = asyncio.get_running_loop().time() + self._patience
         begun = not await self._begun.is_over()
         try:
-            await self._begun.offspring.stop(lambda: self._stop(until), self._asked, until, begun=begun)
+            await self._begun.descendants.stop(lambda: self._stop(until), self._asked, until, begun=begun)
         except CantRun:
             if not await self._begun.nothing_can_run():
                 raise
@@ -173,7 +173,7 @@ class HeartbeatScript:
         spoken = " ".join(finished.stdout.decode(errors="replace").split())
         shown = Finished(finished.code, f"{spoken} {finished.output}".strip())
         self.reason = f"{self._shown} status {shown}" if told is ResourceStatus.FAILED else ""
-        return self._begun.offspring.hears(told) if told is not None else None
+        return self._begun.descendants.hears(told) if told is not None else None
 
     async def _remembered(self) -> ResourceStatus:
         if await self._begun.nothing_can_run():
@@ -194,7 +194,7 @@ class HeartbeatScript:
         try:
             command = [str(self._path), *self._args, action]
             unkilled = None if action == "status" else self._unkilled
-            number = self._begun.offspring.number if action == "start" else 0
+            number = self._begun.descendants.number if action == "start" else 0
             return await run(command, self._environment, whole=whole, unkilled=unkilled, noted=noted, number=number)
         except CantRun as error:
             places = " nor ".join(str(place.parent) for place in candidates(self._script, self._directory))

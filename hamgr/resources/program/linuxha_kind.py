@@ -29,9 +29,9 @@ def _problems_here(options: Mapping[str, OptionValue]) -> Iterable[Fact]:
 
 
 def _build(config: ResourceConfig, surroundings: Surroundings) -> Resource:
-    from hamgr.resources.program.linuxha import HeartbeatScript
+    from hamgr.resources.program.linuxha import LinuxHaScript
 
-    return HeartbeatScript(config, surroundings)
+    return LinuxHaScript(config, surroundings)
 
 
 KIND = ResourceKind(

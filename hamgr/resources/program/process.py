@@ -19,10 +19,10 @@ from hamgr.guard import orders
 from hamgr.machine.processes import Process, of_session, parse_stat, send, still_there
 from hamgr.machine.spawn import NOT_EXECUTABLE, NOT_FOUND, our_turn
 from hamgr.resources import program_options
-from hamgr.resources.descendants import Offspring, inheriting
+from hamgr.resources.descendants import Descendants, inheriting
 from hamgr.resources.execution import KILL_WAIT, CantRun, Finished, exit_of, why_not_run
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.start_marks import Mark, machine_life
+from hamgr.resources.start_marks import StartMark, machine_life
 
 START = """
 mark=$1 life=$2 output=$3; shift 3
@@ -54,8 +54,8 @@ class ForegroundProgram:
         self._output = str(config.options.get("output", NOWHERE))
         self._settle = float(str(config.options["settle"]))
         self._patience = config.stop_timeout * PATIENCE_SHARE
-        self._mark = Mark(surroundings, config.name)
-        self._offspring = Offspring(self._mark.path)
+        self._mark = StartMark(surroundings, config.name)
+        self._descendants = Descendants(self._mark.path)
         self._main: Process | None = None
         self._child: subprocess.Popen[bytes] | None = None
         self._watcher: asyncio.Task[None] | None = None
@@ -66,7 +66,7 @@ class ForegroundProgram:
         await asyncio.to_thread(self._mark.reserve)
 
     def emergency(self) -> list[orders.Order]:
-        return [orders.session(str(self._mark.path), self._offspring.number)]
+        return [orders.session(str(self._mark.path), self._descendants.number)]
 
     def watch(self, failed: Callable[[str], None]) -> None:
         self._failed = failed
@@ -104,7 +104,7 @@ class ForegroundProgram:
         program, *args = self._command
         given = [str(self._mark.path), machine_life(), self._output]
         try:
-            with inheriting(self._offspring.number, self._environment) as environment:
+            with inheriting(self._descendants.number, self._environment) as environment:
                 return subprocess.Popen(
                     ["/bin/sh", "-c", START, program, *given, *args],
                     stdin=subprocess.DEVNULL,
@@ -153,12 +153,12 @@ class ForegroundProgram:
 
     async def _unmarked(self) -> Process | None:
         """Who runs without a mark, as when the state directory was wiped: the first of them, or its first child."""
-        return min(await self._offspring.alive(), key=lambda process: process.started, default=None)
+        return min(await self._descendants.alive(), key=lambda process: process.started, default=None)
 
     async def _left(self, main: Process) -> list[Process]:
         """Also who left its session, as a program that puts itself into the background."""
         session = await asyncio.to_thread(of_session, main)
-        return list({process.pid: process for process in (*session, *await self._offspring.alive())}.values())
+        return list({process.pid: process for process in (*session, *await self._descendants.alive())}.values())
 
     async def _watch(self) -> None:
         await self._ended()

@@ -14,7 +14,7 @@ from hamgr.guard import orders
 from hamgr.resources.descendants import ANSWER
 from hamgr.resources.execution import CantRun, Unkilled, run
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.start_marks import Begun, Mark
+from hamgr.resources.start_marks import Begun, StartMark
 
 RUNNING = 0
 
@@ -42,7 +42,7 @@ class ThreeCommands:
         self._meanings = meanings
         self._dead_codes = dead_codes
         self._stop_timeout = config.stop_timeout
-        self._begun = Begun(Mark(surroundings, config.name))
+        self._begun = Begun(StartMark(surroundings, config.name))
         self._unkilled = Unkilled()
         self.reason = ""
 
@@ -61,7 +61,7 @@ class ThreeCommands:
         until = asyncio.get_running_loop().time() + self._stop_timeout * PATIENCE_SHARE
         begun = not await self._begun.is_over()
         try:
-            await self._begun.offspring.stop(self._stop, self._asked, until, begun=begun)
+            await self._begun.descendants.stop(self._stop, self._asked, until, begun=begun)
         except CantRun:
             if not await self._begun.nothing_can_run():
                 raise
@@ -69,14 +69,14 @@ class ThreeCommands:
 
     async def _stop(self) -> None:
         """One that fails because there is nothing to stop has not failed."""
-        offspring, lost = self._begun.offspring, self._begun.offspring.lost
+        descendants, lost = self._begun.descendants, self._begun.descendants.lost
         try:
             await self._do("stop")
         except CantRun:
             raise
         except ResourceError:
             # Of what the script had lost sight of, the rest is ended by hamgr, as after a stop that succeeded.
-            if await self._answer() is not ResourceStatus.STOPPED or (not lost and await offspring.alive()):
+            if await self._answer() is not ResourceStatus.STOPPED or (not lost and await descendants.alive()):
                 raise
 
     async def _answer(self) -> ResourceStatus:
@@ -111,15 +111,15 @@ class ThreeCommands:
         self.reason = ""
         if finished.code in (RUNNING, self._stopped_code):
             told = ResourceStatus.RUNNING if finished.code == RUNNING else ResourceStatus.STOPPED
-            return self._begun.offspring.hears(told)
+            return self._begun.descendants.hears(told)
         meaning = f" ({self._meanings[finished.code]})" if finished.code in self._meanings else ""
         self.reason = f"{' '.join(self._commands['status'])} {finished.how}{meaning}{finished.said}"
         if finished.code in self._dead_codes and await self._begun.gone():
-            return self._begun.offspring.hears(ResourceStatus.STOPPED)
+            return self._begun.descendants.hears(ResourceStatus.STOPPED)
         return ResourceStatus.FAILED
 
     async def _do(self, action: str, noted: Sequence[str] = ()) -> None:
-        number = self._begun.offspring.number if action == "start" else 0
+        number = self._begun.descendants.number if action == "start" else 0
         command, changes = self._commands[action], self._unkilled
         finished = await run(command, self._environment, unkilled=changes, noted=noted, number=number)
         if finished.code != 0:

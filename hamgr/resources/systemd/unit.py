@@ -10,7 +10,7 @@ from typing import Any, Final
 from hamgr.config.model import ResourceConfig
 from hamgr.guard import orders
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
-from hamgr.resources.start_marks import Mark, Names
+from hamgr.resources.start_marks import StartedNames, StartMark
 from hamgr.resources.systemd import drop_ins
 from hamgr.resources.systemd.dbus import CallFailed
 from hamgr.resources.systemd.unit_names import full_name
@@ -64,8 +64,8 @@ class Systemd:
         self._leftovers = str(config.options.get("leftovers", "fail"))
         self._settle = min(SETTLE, config.monitor_timeout / 2)
         self._stop_timeout = config.stop_timeout
-        self._mark = Mark(surroundings, config.name)
-        self._started = Names(self._mark)
+        self._mark = StartMark(surroundings, config.name)
+        self._started = StartedNames(self._mark)
         self._places = places or Places()
         self._units: Units | None = None
         self._followed: set[str] = set()

@@ -124,7 +124,7 @@ def counted(host: Host, part: str) -> int:
     return sum(count for reason, count in host.refusals.counts.items() if part in reason)
 
 
-async def test_another_clusters_certificate_opens_no_door_even_with_this_ones_key(
+async def test_another_clusters_certificate_admits_nobody_even_with_this_ones_key(
     path: Path, tmp_path: Path, capsys: Capsys
 ) -> None:
     async with hosting(path):
@@ -219,7 +219,7 @@ async def test_a_session_that_is_dialled_anew_uses_the_renewed_certificate(
 ) -> None:
     async with hosting(path, certificate_days=3 / 86400) as host:
         old, _ = await pair(path, capsys, "office")
-        host._joining._desk._terms = replace(host._joining._desk._terms, days=1)
+        host._joining._handler._terms = replace(host._joining._handler._terms, days=1)
         new = await asyncio.to_thread(joining.renew, old, True)
         assert isinstance(new, Identity)
         a = Member(tmp_path, old)

@@ -17,7 +17,7 @@ from etcds import NEEDS_ETCD, EtcdCluster, etcd
 from arbiter.etcd.client import Etcd, Put
 from arbiter.etcd.config import EtcdConfig
 from arbiter.etcd.keeper import EtcdKeeper, book_to_bytes, vote_key
-from arbiter.etcd.leadership import Leads
+from arbiter.etcd.leadership import Leadership
 from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.tiebreak.decide import VoteBook
 
@@ -93,13 +93,13 @@ async def test_many_large_books_are_written_and_looked_up_at_the_same_moment(tmp
     """Together they are more than etcd takes in one request, and than gRPC takes in one answer."""
     with etcd(tmp_path / "etcd") as server:
         client = Etcd(EtcdConfig(server.endpoints, "127.0.0.1:1", timeout=5.0))
-        keeper = EtcdKeeper(client, Leads(client))
+        keeper = EtcdKeeper(client, Leadership(client))
         names = [name(number) for number in range(50)]
         large = {cluster: book(number, groups=5000) for number, cluster in enumerate(names)}
         assert sum(len(book_to_bytes(one)) for one in large.values()) > GRPC_TAKES
         try:
             for cluster in names:
-                await keeper._leads.of(cluster)
+                await keeper._leadership.of(cluster)
                 await keeper.load(cluster)
             await asyncio.gather(*(keeper.save(cluster, large[cluster]) for cluster in names))
             keeper._revisions = dict.fromkeys(names, 0)  # as if another process had written all of them

@@ -16,7 +16,7 @@ from etcds import NEEDS_ETCD, EtcdCluster, etcd, free_ports
 from arbiter.etcd.client import Etcd, Put
 from arbiter.etcd.config import EtcdConfig
 from arbiter.etcd.keeper import EtcdKeeper, Moved, names_in
-from arbiter.etcd.leadership import Leads
+from arbiter.etcd.leadership import Leadership
 from arbiter.serving.sharing import SharedService
 from arbiter.votes.store import StoreError
 from hamgr.arbiter_session.stream import ArbiterSession
@@ -52,11 +52,11 @@ def config_of(cluster: EtcdCluster, prefix: str, port: int = 1) -> EtcdConfig:
 @asynccontextmanager
 async def keeper_of(cluster: EtcdCluster, prefix: str, lead: str = "") -> AsyncIterator[EtcdKeeper]:
     client = Etcd(config_of(cluster, prefix))
-    leads = Leads(client)
-    keeper = EtcdKeeper(client, leads)
+    leadership = Leadership(client)
+    keeper = EtcdKeeper(client, leadership)
     try:
         if lead:
-            assert (await leads.of(lead)).address == ""
+            assert (await leadership.of(lead)).address == ""
         yield keeper
     finally:
         await keeper.close()
@@ -83,23 +83,23 @@ async def test_who_does_not_lead_anymore_can_neither_vote_nor_answer(server: Etc
         await first.load("office")
         await first.save("office", BOOK)
         async with keeper_of(server, "three") as second:
-            lead = await second._leads.of("office")
+            lead = await second._leadership.of("office")
             assert lead.address
-            assert await second._leads.seize("office", lead)
+            assert await second._leadership.seize("office", lead)
             await second.load("office")
             with pytest.raises(Moved):
                 await first.save("office", replace(BOOK, vote_epoch=8, voted_for="a"))
             await second.save("office", replace(BOOK, vote_epoch=8, voted_for="b"))
             with pytest.raises(Moved):
                 await first.news("office")
-            lead = await first._leads.of("office")
-            assert not await first._leads.seize("office", lead), "it was taken from this one a moment ago"
+            lead = await first._leadership.of("office")
+            assert not await first._leadership.seize("office", lead), "it was taken from this one a moment ago"
 
 
 async def test_a_book_that_was_changed_is_told_and_not_overwritten(server: EtcdCluster) -> None:
     """Even two processes that both hold the same lead could not vote twice."""
     async with keeper_of(server, "four", lead="office") as first, keeper_of(server, "four") as second:
-        second._leads._mine = first._leads._mine
+        second._leadership._mine = first._leadership._mine
         await first.load("office")
         await second.load("office")
         await first.save("office", BOOK)
@@ -112,8 +112,8 @@ async def test_a_book_that_was_changed_is_told_and_not_overwritten(server: EtcdC
 async def test_the_nodes_of_a_cluster_that_come_at_once_find_one_lead(server: EtcdCluster) -> None:
     """The second one took it from ourselves, and the vote that was under way waited for the first one's for ever."""
     async with keeper_of(server, "at-once") as keeper:
-        leads = await asyncio.gather(*(keeper._leads.of("office") for _ in range(8)))
-        assert {(lead.address, lead.revision) for lead in leads} == {("", keeper._leads.held("office"))}
+        leads = await asyncio.gather(*(keeper._leadership.of("office") for _ in range(8)))
+        assert {(lead.address, lead.revision) for lead in leads} == {("", keeper._leadership.held("office"))}
 
 
 async def test_a_book_is_written_though_the_lead_was_taken_anew_meanwhile(server: EtcdCluster) -> None:
@@ -123,7 +123,7 @@ async def test_a_book_is_written_though_the_lead_was_taken_anew_meanwhile(server
 
         async def late(what: Put) -> int:
             keeper._put = put  # type: ignore[method-assign]
-            assert await keeper._leads._take("office", keeper._leads.held("office"))
+            assert await keeper._leadership._take("office", keeper._leadership.held("office"))
             return await put(what)
 
         keeper._put = late  # type: ignore[method-assign]
@@ -148,7 +148,7 @@ async def test_a_book_that_etcd_never_takes_is_given_up_in_time(server: EtcdClus
 async def test_many_look_ups_at_once_are_few_requests(server: EtcdCluster) -> None:
     names = [f"c{number}" for number in range(200)]
     async with keeper_of(server, "five") as keeper:
-        await asyncio.gather(*(keeper._leads.of(name) for name in names))
+        await asyncio.gather(*(keeper._leadership.of(name) for name in names))
         await asyncio.gather(*(keeper.load(name) for name in names))
         await asyncio.gather(*(keeper.save(name, BOOK) for name in names))
         asked = []
@@ -195,7 +195,7 @@ class Processes:
         for callback in stack._exit_callbacks:
             service = getattr(callback[1], "__wrapped__", None) or getattr(callback[1], "__self__", None)
             if isinstance(service, SharedService):
-                service._leads._etcd.revoke = refuse  # type: ignore[method-assign]
+                service._leadership._etcd.revoke = refuse  # type: ignore[method-assign]
         await stack.aclose()
 
     async def close(self) -> None:
@@ -335,13 +335,13 @@ async def test_the_lead_moves_although_the_node_turns_away_sooner_than_that_is_f
     port = silent.add_insecure_port("127.0.0.1:0")
     await silent.start()
     client = Etcd(config_of(server, "eight", port))
-    leads = Leads(client)
-    assert (await leads.of("office")).address == ""
+    leadership = Leadership(client)
+    assert (await leadership.of("office")).address == ""
     async with processes(server, "eight", 1) as made:
         a = Node("a", made.ports[0], free_ports(1)[0], deadtime=0.4)
         async with nodes(a):
             await a.answer(A)
-    await leads.close()
+    await leadership.close()
     await client.close()
     await silent.stop(None)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from arbiter.serving.handler import ClusterDesk, NodeSession
+from arbiter.serving.handler import ClusterHandler, NodeSession
 from arbiter.votes.keeper import SqliteKeeper
 from arbiter.votes.store import SqliteStore, StoreError
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
@@ -55,16 +55,16 @@ class FailingStore(SqliteStore):
             raise StoreError("no space left")
 
 
-class Desk:
-    """A desk with node a's and b's sessions, read with their own codecs."""
+class Served:
+    """A handler with node a's and b's sessions, read with their own codecs."""
 
     def __init__(self, store: SqliteStore) -> None:
-        self.desk = ClusterDesk("office", Codec("office", ARBITER, KEYS, 1, LIFE), SqliteKeeper(store))
+        self.handler = ClusterHandler("office", Codec("office", ARBITER, KEYS, 1, LIFE), SqliteKeeper(store))
         self.sessions = {node: NodeSession(node, NODE_LIFE) for node in "ab"}
         self._codecs = {node: Codec("office", node, KEYS, 1, NODE_LIFE) for node in "ab"}
 
     async def answer(self, node: str, report: ArbiterReport) -> ArbiterAnswer:
-        self.desk.report(self.sessions[node], report)
+        self.handler.report(self.sessions[node], report)
         return await self.next_answer(node)
 
     async def next_answer(self, node: str) -> ArbiterAnswer:
@@ -104,49 +104,49 @@ async def test_a_write_that_fails_fails_for_all_that_were_written_with_it(tmp_pa
 async def test_a_vote_whose_write_failed_is_never_given_to_another_node(tmp_path: Path, kept: bool) -> None:
     store = FailingStore(tmp_path)
     store.save("office", VoteBook(True, 4))
-    desk = Desk(store)
+    served = Served(store)
     store.broken, store.kept_anyway = frozenset({"save"}), kept
-    desk.desk.report(desk.sessions["a"], CLAIM)
-    await desk.desk.idle()
-    assert len(desk.sessions["a"].outgoing) == 0
+    served.handler.report(served.sessions["a"], CLAIM)
+    await served.handler.idle()
+    assert len(served.sessions["a"].outgoing) == 0
     store.broken = frozenset()
-    told = await desk.answer("b", replace(CLAIM, sent_us=2, alive=("b",)))
+    told = await served.answer("b", replace(CLAIM, sent_us=2, alive=("b",)))
     assert told.voted_for != "b"
     assert told.refused
     newer = replace(CLAIM, sent_us=3, alive=("a", "b"), claim=6)
-    assert (await desk.answer("b", newer)).voted_for == "b"
-    await desk.desk.close()
+    assert (await served.answer("b", newer)).voted_for == "b"
+    await served.handler.close()
     store.close()
 
 
 async def test_a_record_that_can_not_be_read_ends_the_sessions_and_is_read_when_it_can(tmp_path: Path) -> None:
     store = FailingStore(tmp_path)
     store.save("office", VoteBook(True, 4))
-    desk = Desk(store)
+    served = Served(store)
     store.broken = frozenset({"load"})
-    desk.desk.report(desk.sessions["a"], CLAIM)
-    assert "the disk is gone" in await asyncio.wait_for(desk.sessions["a"].closing, 10)
+    served.handler.report(served.sessions["a"], CLAIM)
+    assert "the disk is gone" in await asyncio.wait_for(served.sessions["a"].closing, 10)
     store.broken = frozenset()
-    desk.sessions["a"] = NodeSession("a", NODE_LIFE)
-    assert (await desk.answer("a", CLAIM)).voted_for == "a"
-    await desk.desk.close()
+    served.sessions["a"] = NodeSession("a", NODE_LIFE)
+    assert (await served.answer("a", CLAIM)).voted_for == "a"
+    await served.handler.close()
     store.close()
 
 
 async def test_reports_that_wait_for_the_disk_are_kept_to_the_newest(tmp_path: Path) -> None:
     store = CountingStore(tmp_path)
     SqliteStore.save_all(store, {"office": VoteBook(True, 4)})
-    desk = Desk(store)
-    await desk.answer("a", replace(CLAIM, claim=0))
-    desk.desk.report(desk.sessions["a"], CLAIM)
+    served = Served(store)
+    await served.answer("a", replace(CLAIM, claim=0))
+    served.handler.report(served.sessions["a"], CLAIM)
     for number in range(2, 1000):
-        desk.desk.report(desk.sessions["a"], replace(CLAIM, sent_us=number))
+        served.handler.report(served.sessions["a"], replace(CLAIM, sent_us=number))
         await asyncio.sleep(0)
     store.go.set()
-    assert (await desk.next_answer("a")).echo_us == 1
-    while (last := await desk.next_answer("a")).echo_us < 999:
+    assert (await served.next_answer("a")).echo_us == 1
+    while (last := await served.next_answer("a")).echo_us < 999:
         pass
     assert (last.vote_epoch, last.voted_for) == (5, "a")
-    assert len(desk.sessions["a"].outgoing) == 0
-    await desk.desk.close()
+    assert len(served.sessions["a"].outgoing) == 0
+    await served.handler.close()
     store.close()

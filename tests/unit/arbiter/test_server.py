@@ -238,7 +238,7 @@ async def test_a_wrong_key_gets_no_answer(config: Path, tmp_path: Path) -> None:
             assert stranger.answers.empty()
 
 
-async def test_naming_another_cluster_opens_no_door(config: Path) -> None:
+async def test_naming_another_cluster_admits_nobody(config: Path) -> None:
     liar = Node(config, "two", "a", key=config.with_name("one.key"))
     with running(config):
         async with nodes(liar):

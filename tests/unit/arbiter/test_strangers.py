@@ -26,7 +26,7 @@ from arbiter.enrolment.authority import certify, make_authority, serial_of
 from arbiter.enrolment.registry import Registry
 from arbiter.serving.admission import RELAYED
 from arbiter.serving.handshakes import reason_of
-from arbiter.serving.rate_limit import BURST, Pace
+from arbiter.serving.rate_limit import BURST, RateLimit
 from arbiter.serving.refusals import MOST_REASONS, Refusals
 from hamgr.core.messages import ArbiterReport, Packet
 from hamgr.links.arbiter_names import ARBITER, LINK
@@ -247,12 +247,12 @@ async def answers_of(call: grpc.aio.StreamStreamCall[pb.Frame, pb.Frame]) -> int
     return count
 
 
-def test_a_stream_may_be_ahead_for_a_moment_and_keeps_its_pace_after_that() -> None:
-    pace = Pace()
-    waits = [pace.wait(100.0, 10.0) for _ in range(12)]
+def test_a_stream_may_be_ahead_for_a_moment_and_keeps_its_rate_after_that() -> None:
+    limit = RateLimit()
+    waits = [limit.wait(100.0, 10.0) for _ in range(12)]
     assert waits[:10] == [0.0] * 10
     assert waits[11] == pytest.approx(0.2)
-    assert pace.wait(200.0, 10.0) == 0.0
+    assert limit.wait(200.0, 10.0) == 0.0
 
 
 # -- those who watch --------------------------------------------------------------------------------------------

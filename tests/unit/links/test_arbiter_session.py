@@ -74,7 +74,7 @@ async def node(port: int) -> AsyncIterator[Node]:
         await one.session.close()
 
 
-class Desk(pb_grpc.ArbiterServicer):
+class ScriptedArbiter(pb_grpc.ArbiterServicer):
     """An arbiter that keeps what it heard and answers each report; `held` stops it from reading on."""
 
     def __init__(self, life: int) -> None:
@@ -129,14 +129,14 @@ async def test_the_real_arbiter_answers(tmp_path: Path) -> None:
 
 
 async def test_reports_name_the_arbiters_life_as_soon_as_it_is_known() -> None:
-    port, desk = free_port(), Desk(500)
-    async with serving(port, desk), node(port) as a:
+    port, scripted = free_port(), ScriptedArbiter(500)
+    async with serving(port, scripted), node(port) as a:
         a.session.send(report(1))
-        assert (await desk.hears()).to_incarnation == 0
-        again = await desk.hears()
+        assert (await scripted.hears()).to_incarnation == 0
+        again = await scripted.hears()
         assert (again.to_incarnation, again.body) == (500, report(1))
         a.session.send(report(2))
-        last = await desk.hears()
+        last = await scripted.hears()
         assert (last.to_incarnation, last.body) == (500, report(2))
 
 
@@ -145,14 +145,14 @@ async def test_an_arbiter_that_was_started_anew_is_met_anew_within_a_second() ->
     async with node(port) as a:
         loop = asyncio.get_running_loop()
         for life in (500, 501, 502):
-            desk = Desk(life)
-            async with serving(port, desk):
+            scripted = ScriptedArbiter(life)
+            async with serving(port, scripted):
                 began = loop.time()
                 a.session.send(report(life))
                 await a.answered(life)
                 assert loop.time() - began < 1.0
-                assert [(await desk.hears()).to_incarnation for _ in range(2)] == [0, life]
-                assert desk.rejected == []
+                assert [(await scripted.hears()).to_incarnation for _ in range(2)] == [0, life]
+                assert scripted.rejected == []
             reason = await asyncio.wait_for(a.losses.get(), DEADLINE)
             assert f"127.0.0.1:{port}" in reason
 
@@ -164,24 +164,24 @@ async def test_an_arbiter_that_is_not_there_is_told() -> None:
 
 
 async def test_only_the_newest_report_waits() -> None:
-    port, desk = free_port(), Desk(500)
+    port, scripted = free_port(), ScriptedArbiter(500)
     async with node(port) as a:
         await asyncio.wait_for(a.losses.get(), DEADLINE)
         for number in range(1, 1000):
             a.session.send(report(number))
-        async with serving(port, desk):
+        async with serving(port, scripted):
             await a.answered(999)
-        numbers = {desk.heard.get_nowait().body.sent_us for _ in range(desk.heard.qsize())}  # type: ignore[union-attr]
+        numbers = {scripted.heard.get_nowait().body.sent_us for _ in range(scripted.heard.qsize())}  # type: ignore[union-attr]
         assert numbers == {999}
 
 
 async def test_an_answer_to_another_life_of_ours_is_counted_and_dropped() -> None:
-    port, desk = free_port(), Desk(500)
-    desk.answers_to = LIFE - 1
-    async with serving(port, desk), node(port) as a:
+    port, scripted = free_port(), ScriptedArbiter(500)
+    scripted.answers_to = LIFE - 1
+    async with serving(port, scripted), node(port) as a:
         a.session.send(report(1))
-        await desk.hears()
-        desk.answers_to = LIFE
+        await scripted.hears()
+        scripted.answers_to = LIFE
         a.session.send(report(2))
         await a.answered(2)
         assert a.session.counters.of(LINK).rejected == {RejectReason.OLD_INCARNATION: 1}
@@ -206,18 +206,18 @@ def test_what_went_wrong_is_said_without_the_story_of_grpc_around_it(told: str, 
 
 
 async def test_a_muted_session_reports_nothing() -> None:
-    port, desk = free_port(), Desk(500)
-    async with serving(port, desk), node(port) as a:
+    port, scripted = free_port(), ScriptedArbiter(500)
+    async with serving(port, scripted), node(port) as a:
         a.session.send(report(1))
-        await desk.hears()
-        await desk.hears()
+        await scripted.hears()
+        await scripted.hears()
         a.session.send(report(2))
         a.session.mute()
         a.session.send(report(3))
         async with asyncio.timeout(DEADLINE):
             await a.answered(1)
             await a.answered(1)
-        assert desk.heard.empty()
+        assert scripted.heard.empty()
 
 
 @asynccontextmanager
@@ -312,8 +312,8 @@ class Deaf(pb_grpc.ArbiterServicer):
 
 async def test_the_next_address_answers_within_a_deadtime_when_the_first_dies_or_freezes() -> None:
     first, second, third = free_port(), free_port(), free_port()
-    async with several(first, second, third, deadtime=2.0) as a, serving(third, Desk(501)):
-        async with serving(first, Desk(500)):
+    async with several(first, second, third, deadtime=2.0) as a, serving(third, ScriptedArbiter(501)):
+        async with serving(first, ScriptedArbiter(500)):
             await a.reporting(until=f"127.0.0.1:{first}")
         async with serving(second, Deaf()):
             assert await a.reporting(until=f"127.0.0.1:{third}") < 2.0
@@ -325,9 +325,9 @@ async def test_an_address_that_is_dead_is_left_for_one_that_lives_and_tried_agai
     first, second = free_port(), free_port()
     async with several(first, second, deadtime=1.0) as a:
         for life in range(3):
-            async with serving(second, Desk(600 + life)):
+            async with serving(second, ScriptedArbiter(600 + life)):
                 await a.reporting(until=f"127.0.0.1:{second}")
-            async with serving(first, Desk(500 + life)):
+            async with serving(first, ScriptedArbiter(500 + life)):
                 await a.reporting(until=f"127.0.0.1:{first}")
 
 

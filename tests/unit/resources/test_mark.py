@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 from hamgr.resources.resource import ResourceError, Surroundings
-from hamgr.resources.start_marks import Mark, machine_life
+from hamgr.resources.start_marks import StartMark, machine_life
 
 
 @pytest.fixture
-def mark(tmp_path: Path) -> Mark:
-    return Mark(Surroundings(group="g", state_dir=tmp_path), "r")
+def mark(tmp_path: Path) -> StartMark:
+    return StartMark(Surroundings(group="g", state_dir=tmp_path), "r")
 
 
 @pytest.fixture
@@ -32,7 +32,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
         subprocess.run(["umount", marks], check=True)
 
 
-def test_what_was_written_last_is_read(mark: Mark) -> None:
+def test_what_was_written_last_is_read(mark: StartMark) -> None:
     assert mark.read() == ""
     mark.reserve()
     assert mark.read() == ""
@@ -44,7 +44,7 @@ def test_what_was_written_last_is_read(mark: Mark) -> None:
     assert mark.read() == ""
 
 
-def test_a_boot_forgets_it(mark: Mark, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_boot_forgets_it(mark: StartMark, monkeypatch: pytest.MonkeyPatch) -> None:
     mark.write("begun")
     monkeypatch.setattr("hamgr.resources.start_marks.machine_life", lambda: "another")
     assert mark.read() == ""
@@ -55,7 +55,7 @@ def test_one_life_is_one_life() -> None:
 
 
 @pytest.mark.parametrize("content", [b"", b"x", b"\xff\xfe\n", b"\0" * 100_000])
-def test_a_broken_mark_is_none(mark: Mark, content: bytes) -> None:
+def test_a_broken_mark_is_none(mark: StartMark, content: bytes) -> None:
     mark.path.parent.mkdir()
     mark.path.write_bytes(content)
     assert mark.read() == ""
@@ -64,7 +64,7 @@ def test_a_broken_mark_is_none(mark: Mark, content: bytes) -> None:
 
 
 @pytest.mark.root
-def test_a_disk_that_fills_up_after_the_start_of_hamgrd_does_not_matter(mark: Mark, small_disk: Path) -> None:
+def test_a_disk_that_fills_up_after_the_start_of_hamgrd_does_not_matter(mark: StartMark, small_disk: Path) -> None:
     mark.reserve()
     subprocess.run(["dd", "if=/dev/zero", f"of={small_disk}/fill", "bs=1k"], check=False, capture_output=True)
     assert os.statvfs(small_disk).f_bavail == 0
@@ -75,7 +75,7 @@ def test_a_disk_that_fills_up_after_the_start_of_hamgrd_does_not_matter(mark: Ma
 
 
 @pytest.mark.root
-def test_what_can_not_be_written_is_an_error(mark: Mark, small_disk: Path) -> None:
+def test_what_can_not_be_written_is_an_error(mark: StartMark, small_disk: Path) -> None:
     (small_disk / "fill").write_bytes(bytes(8192))
     with pytest.raises(ResourceError, match=r"marks/g\.r can't be written: No space left on device"):
         mark.write("begun")

@@ -13,7 +13,7 @@ from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load
 from hamgr.links.keyfile import write_key_file
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import advice as ocf_advice
+from hamgr.resources.ocf import advice
 
 METADATA = """<resource-agent name="db"><parameters>
 <parameter name="path" required="1"><content type="string"/></parameter>
@@ -205,7 +205,7 @@ def test_meta_data_that_can_not_be_read_is_told_to_who_asks(agent: Agent, config
 def test_an_agent_that_hangs_holds_the_load_up_for_seconds_only(
     agent: Agent, config: Config, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ocf_advice, "PATIENCE", 0.2)
+    monkeypatch.setattr(advice, "PATIENCE", 0.2)
     agent().write_text("#!/bin/sh\nsleep 1000 &\nsleep 1000\n")
     path = config()
     assert times(path) == (20, 20, 20, 10)
@@ -245,7 +245,7 @@ def test_what_validate_all_objects_to_is_told_to_who_asks(agent: Agent, config: 
 
 
 def test_a_validate_all_that_hangs_is_told(agent: Agent, config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ocf_advice, "VALIDATION_PATIENCE", 0.2)
+    monkeypatch.setattr(advice, "VALIDATION_PATIENCE", 0.2)
     agent("sleep 1000")
     (found,) = examined(config())
     assert "whose validate-all did not end within 0.2 s" in found

@@ -15,9 +15,9 @@ import pytest
 
 from hamgr.config.model import OptionValue, ResourceConfig
 from hamgr.machine.processes import find
-from hamgr.resources.descendants import Offspring, inheriting
+from hamgr.resources.descendants import Descendants, inheriting
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf import calls
 from hamgr.resources.resource import Explaining, Resource, ResourceError, ResourceStatus, Surroundings
 
 RUNNING, STOPPED, FAILED = ResourceStatus.RUNNING, ResourceStatus.STOPPED, ResourceStatus.FAILED
@@ -76,7 +76,7 @@ Make = Callable[..., Service]
 @pytest.fixture
 def service(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Make]:
     """`service("lsb")`; what its start left running does not outlive the test."""
-    monkeypatch.setattr(ocf_calls, "RUN_DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(calls, "RUN_DIRECTORY", tmp_path / "run")
     yield lambda kind, more="true": Service(tmp_path, kind, more)
     for name in (*PIDS, "lost"):
         if (tmp_path / name).exists() and alive(pid := int((tmp_path / name).read_text())):
@@ -192,8 +192,8 @@ async def test_with_the_state_directory_and_the_script_gone_it_still_runs(servic
 CHILD = """
 import asyncio, subprocess, sys
 from pathlib import Path
-from hamgr.resources.descendants import Offspring
-one = Offspring(Path(sys.argv[1]))
+from hamgr.resources.descendants import Descendants
+one = Descendants(Path(sys.argv[1]))
 guard = subprocess.Popen(["sleep", "1000"])
 print(len(asyncio.run(one.alive())))
 guard.kill()
@@ -202,7 +202,7 @@ guard.kill()
 
 def test_a_hamgrd_that_was_started_from_a_service_is_no_part_of_it(tmp_path: Path) -> None:
     """As by a job of a cron that is in a group."""
-    with inheriting(Offspring(tmp_path).number, os.environ) as environment:
+    with inheriting(Descendants(tmp_path).number, os.environ) as environment:
         command = [sys.executable, "-c", CHILD, str(tmp_path)]
         hamgrd = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE)
     assert hamgrd.communicate(timeout=60)[0] == b"0\n"
