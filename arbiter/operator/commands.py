@@ -70,25 +70,8 @@ def _tell(config: ArbiterConfig) -> str:
 
 
 def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
-    wrong = ""
-    try:
-        valid = durations.parse(args.valid)
-    except ValueError as error:
-        valid, wrong = 0.0, f"--valid: found {args.valid!r}, allowed {error}"
     addresses = tuple(args.address) or config.addresses or _own_addresses()
-    for name in args.node:
-        if allowed := check_node_name(name):
-            wrong = f"--node: found {name!r}, allowed {allowed}"
-    for address in addresses:
-        if check_address(address):
-            wrong = f"--address: found {address!r}, allowed an IP address of this machine"
-    if allowed := check_name(args.cluster):
-        wrong = f"found cluster {args.cluster!r}, allowed {allowed}"
-    if not wrong and not 1.0 <= valid <= LONGEST_VALID:
-        wrong = f"--valid: found {args.valid!r}, allowed 1s to {durations.show(LONGEST_VALID)}"
-    if not addresses:
-        wrong = "this machine has no address that nodes could use; name one: --address ADDRESS"
-    if wrong:
+    if wrong := _wrong_option(args, addresses):
         print(f"hamgr-arbiter enroll: {wrong}", file=sys.stderr)
         return USAGE
     if args.cluster in config.key_files:
@@ -97,7 +80,7 @@ def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
     with enrolments(config) as registry:
         signer = registry.ensure_authority()
         secret = new_secret()
-        ends = time.time() + valid
+        ends = time.time() + durations.parse(args.valid)
         registry.enrol(args.cluster, digest(secret), ends, nodes, places, config.limits.clusters)
     told = _tell(config)
     port = int(port_of(config.join_listen))
@@ -113,6 +96,28 @@ def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
         file=sys.stderr,
     )
     return DONE
+
+
+def _wrong_option(args: argparse.Namespace, addresses: tuple[str, ...]) -> str:
+    """What is wrong with the options of `enroll`; "" if nothing is."""
+    wrong = ""
+    try:
+        valid = durations.parse(args.valid)
+    except ValueError as error:
+        valid, wrong = 0.0, f"--valid: found {args.valid!r}, allowed {error}"
+    for name in args.node:
+        if allowed := check_node_name(name):
+            wrong = f"--node: found {name!r}, allowed {allowed}"
+    for address in addresses:
+        if check_address(address):
+            wrong = f"--address: found {address!r}, allowed an IP address of this machine"
+    if allowed := check_name(args.cluster):
+        wrong = f"found cluster {args.cluster!r}, allowed {allowed}"
+    if not wrong and not 1.0 <= valid <= LONGEST_VALID:
+        wrong = f"--valid: found {args.valid!r}, allowed 1s to {durations.show(LONGEST_VALID)}"
+    if not addresses:
+        wrong = "this machine has no address that nodes could use; name one: --address ADDRESS"
+    return wrong
 
 
 def _own_addresses() -> tuple[str, ...]:

@@ -21,10 +21,9 @@ from hamgr.core.cluster_state import ClusterState, Stamp
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
-from hamgr.core.tiebreak.diskvote import (
+from hamgr.core.tiebreak.disk_values import (
     Ask,
     Claim,
-    DiskArbiter,
     DiskEffect,
     Look,
     Lost,
@@ -35,6 +34,7 @@ from hamgr.core.tiebreak.diskvote import (
     Tell,
     View,
 )
+from hamgr.core.tiebreak.diskvote import DiskArbiter
 from hamgr.disk import workers
 from hamgr.disk.voteworker import LARGEST
 from hamgr.links.convert import body_in, body_out
@@ -138,17 +138,8 @@ class DiskSession:
 
     def _readable(self) -> None:
         assert self._socket is not None
-        try:
-            message = self._socket.recv(LARGEST)
-        except BlockingIOError:
-            return
-        except OSError:
-            message = b""
-        if not message:
-            # Its end is told of by its process; a closed socket would be readable for ever.
-            asyncio.get_running_loop().remove_reader(self._socket.fileno())
-            return
-        self._answered(json.loads(message))
+        if message := workers.receive(self._socket, LARGEST):
+            self._answered(json.loads(message))
 
     # -- what the arbiter wants ---------------------------------------------------------------------------------
 

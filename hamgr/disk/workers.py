@@ -23,6 +23,20 @@ def connection(buffer: int) -> tuple[socket.socket, socket.socket]:
     return ours, its
 
 
+def receive(ours: socket.socket, largest: int) -> bytes:
+    """The worker's next message; b"" if there is none. When the worker has ended, the loop stops reading the socket,
+    which would be readable for ever; the end of its process tells the caller."""
+    try:
+        message = ours.recv(largest)
+    except BlockingIOError:
+        return b""
+    except OSError:
+        message = b""
+    if not message:
+        asyncio.get_running_loop().remove_reader(ours.fileno())
+    return message
+
+
 async def start(module: str, its: socket.socket, words: Sequence[str]) -> asyncio.subprocess.Process:
     """`python -m MODULE SOCKET WORDS`. The socket stays open here; the worker ends when our end is closed."""
     return await asyncio.create_subprocess_exec(

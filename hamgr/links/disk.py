@@ -97,15 +97,8 @@ class DiskLink:
         for _ in range(SLOTS):
             if self._socket is None:
                 return
-            try:
-                message = self._socket.recv(LARGEST)
-            except BlockingIOError:
-                return
-            except OSError:
-                message = b""
+            message = workers.receive(self._socket, LARGEST)
             if not message:
-                # The worker's end is told of by its process; a closed socket would be readable for ever.
-                asyncio.get_running_loop().remove_reader(self._socket.fileno())
                 return
             self._told(message[:1], message[1:])
 

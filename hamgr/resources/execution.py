@@ -187,15 +187,7 @@ async def run(
     except OSError as error:
         raise NotAsked(f"{command[0]} can't be waited for: {error.strerror}") from error
     finally:
-        left = [outlet for outlet in outlets if outlet.finish()]
-        try:
-            if left and (wanted := left_holding.get()) is not None:
-                wanted.append(" ".join(command))
-            for outlet in left:
-                await _sink(outlet.reader)
-        finally:
-            for outlet in outlets:
-                outlet.close()
+        await _let_go(outlets, command)
     output = " ".join(said.last.decode(errors="replace").split())
     if why_not_loaded(command[0], code, output) and (
         reason := await asyncio.to_thread(why_not_run, command[0], environment.get("PATH"))
@@ -203,6 +195,19 @@ async def run(
         raise CantRun(f"{command[0]} can't be run: {reason}")
     _check_forks(command, code, said.last)
     return Finished(code, output, told.first if whole else b"")
+
+
+async def _let_go(outlets: list[_Outlet], command: Sequence[str]) -> None:
+    """Close the pipes of a program that has ended. One that its children still hold gets a sink first."""
+    left = [outlet for outlet in outlets if outlet.finish()]
+    try:
+        if left and (wanted := left_holding.get()) is not None:
+            wanted.append(" ".join(command))
+        for outlet in left:
+            await _sink(outlet.reader)
+    finally:
+        for outlet in outlets:
+            outlet.close()
 
 
 def _check_forks(command: Sequence[str], code: int, output: bytes) -> None:

@@ -9,6 +9,8 @@ counts is therefore what nodes say after the record was lost, and no report from
 The host performs a call's effects in order and finishes them before it makes the next call on the same cluster.
 `Store` is a barrier. When it fails, the host drops the effects behind it and calls `restore` with the last book that
 is known to be on disk. Times are monotonic, in seconds.
+
+The rules stay in one file, though it is long: each reads the same book and the same reports, and their order is a rule.
 """
 
 from __future__ import annotations

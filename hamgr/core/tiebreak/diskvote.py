@@ -17,9 +17,22 @@ from dataclasses import dataclass, field, replace
 from typing import TypeAlias
 
 from hamgr.core.cluster_state import ClusterState, Stamp
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport
+from hamgr.core.messages import ArbiterReport
 from hamgr.core.tiebreak.ballot import Ballot, Beaten, Phase, Slip, Step, begin
 from hamgr.core.tiebreak.decide import VOTED, Answer, ArbiterEffect, ClusterArbiter, Explain, Store, VoteBook, WakeAt
+from hamgr.core.tiebreak.disk_values import (
+    Ask,
+    Claim,
+    DiskEffect,
+    Look,
+    Lost,
+    PutClaim,
+    PutSlip,
+    PutState,
+    Slot,
+    Tell,
+    View,
+)
 from hamgr.core.tiebreak.slots import SlotWatch, Turn
 
 BEATS = 4
@@ -33,76 +46,6 @@ SHORTEST_REST = 0.01
 
 REASONS = 8
 """Of so many explanations none is given twice in a row."""
-
-
-@dataclass(frozen=True, slots=True)
-class Claim:
-    """A node's report, for the others. beat: grows with each writing. stored: the newest cluster state in its slot; the
-    report is without one."""
-
-    life: int
-    beat: int
-    stored: Stamp
-    report: ArbiterReport
-
-
-@dataclass(frozen=True, slots=True)
-class Slot:
-    """What was read of one. slip, claim: None where there is none; a claim also while it is just being written.
-    damage: what makes the slip unreadable, in a sentence."""
-
-    node: str
-    slip: Slip | None = None
-    claim: Claim | None = None
-    damage: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class View:
-    """The slots, in their order. state: the newest of all, if they were looked at."""
-
-    slots: tuple[Slot, ...]
-    state: ClusterState = ClusterState()
-
-
-@dataclass(frozen=True, slots=True)
-class Look:
-    """Read all slots; their cluster states only if asked for."""
-
-    states: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class PutClaim:
-    claim: Claim
-
-
-@dataclass(frozen=True, slots=True)
-class PutSlip:
-    slip: Slip
-
-
-@dataclass(frozen=True, slots=True)
-class PutState:
-    state: ClusterState
-
-
-@dataclass(frozen=True, slots=True)
-class Tell:
-    """The answer to our node's report."""
-
-    answer: ArbiterAnswer
-
-
-@dataclass(frozen=True, slots=True)
-class Lost:
-    """There is no answer, and why."""
-
-    reason: str
-
-
-Ask: TypeAlias = Look | PutClaim | PutSlip | PutState
-DiskEffect: TypeAlias = Ask | Tell | Lost | WakeAt | Explain
 
 
 class Failed(Exception):

@@ -63,7 +63,6 @@ class Systemd:
         self._name = full_name(str(config.options["unit"]))
         self._leftovers = str(config.options.get("leftovers", "fail"))
         self._settle = min(SETTLE, config.monitor_timeout / 2)
-        self._stop_timeout = config.stop_timeout
         self._mark = StartMark(surroundings, config.name)
         self._started = StartedNames(self._mark)
         self._places = places or Places()

@@ -10,10 +10,9 @@ from hamgr.core.events import ArbiterAnswered, ArbiterLost
 from hamgr.core.messages import ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
-from hamgr.core.tiebreak.diskvote import (
+from hamgr.core.tiebreak.disk_values import (
     Ask,
     Claim,
-    DiskArbiter,
     DiskEffect,
     Look,
     Lost,
@@ -24,6 +23,7 @@ from hamgr.core.tiebreak.diskvote import (
     Tell,
     View,
 )
+from hamgr.core.tiebreak.diskvote import DiskArbiter
 from hamgr.sim.arbiters.host import Answered
 from hamgr.sim.machines.disk import SLOW
 from hamgr.sim.machines.machine import Machine

@@ -8,10 +8,9 @@ from hamgr.core.cluster_state import ClusterState, RosterEntry, Stamp
 from hamgr.core.messages import ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.ballot import Slip
 from hamgr.core.tiebreak.decide import Explain, WakeAt
-from hamgr.core.tiebreak.diskvote import (
+from hamgr.core.tiebreak.disk_values import (
     Ask,
     Claim,
-    DiskArbiter,
     DiskEffect,
     Look,
     Lost,
@@ -22,6 +21,7 @@ from hamgr.core.tiebreak.diskvote import (
     Tell,
     View,
 )
+from hamgr.core.tiebreak.diskvote import DiskArbiter
 
 IO = 0.001
 """Seconds that each read and write takes."""
