@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
-import os
 import re
 import time
 from collections.abc import Callable, Mapping
@@ -21,6 +20,7 @@ from fence_agents.options import Action, Option, OptionKind, is_true
 from fence_agents.reservations import Conflict, State, show
 from fence_agents.reservations import Path as DiskPath
 from fence_agents.scsi_disks import Disk
+from hamgr.machine.files import replace_file
 
 LOOK = 0.5
 """Seconds between two looks at the disks during the proof."""
@@ -198,9 +198,7 @@ class Notes:
         noted = self._read() | {disk.name: show(key)}
         try:
             self.path.parent.mkdir(parents=True, exist_ok=True)
-            fresh = self.path.with_name(f"{self.path.name}.{os.getpid()}")
-            fresh.write_text(json.dumps(noted, indent=1))
-            fresh.replace(self.path)
+            replace_file(self.path, json.dumps(noted, indent=1).encode(), 0o644)
         except OSError as error:
             raise UsageError(f"option state_file: {self.path}: {error.strerror}") from None
 

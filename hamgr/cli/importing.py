@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 import sys
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from hamgr.config.linuxha.toml_out import text_of
 from hamgr.config.model import DEFAULT_HA_DIR
 from hamgr.links.keyfile import read_keys, write_keys
 from hamgr.links.keys import KeyFileError
+from hamgr.machine.files import create_file
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 
@@ -57,6 +57,4 @@ def _write(path: Path, text: str, force: bool) -> None:
     """Mode 0600, as passwords of fence devices may stand in it."""
     if force:
         path.unlink(missing_ok=True)
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        file.write(text)
+    create_file(path, text.encode())

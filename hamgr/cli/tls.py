@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -24,6 +23,7 @@ from hamgr.links.issuing import (
     public_pem,
     usage,
 )
+from hamgr.machine.files import create_file, replace_file
 
 
 def tls(args: argparse.Namespace) -> int:
@@ -45,8 +45,8 @@ def _authority(directory: Path) -> int:
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     certificate, secret = new_authority(f"hamgr {datetime.now(UTC):%Y-%m-%d}")
     # A second authority in the same place would cut off all that the first one vouched for.
-    _write_new(directory / "ca.key", private_pem(secret), 0o600)
-    _write_new(directory / "ca.pem", public_pem(certificate), 0o644)
+    create_file(directory / "ca.key", private_pem(secret), 0o600)
+    create_file(directory / "ca.pem", public_pem(certificate), 0o644)
     print(f"{directory}/ca.pem: a new authority; keep {directory}/ca.key off the nodes")
     return DONE
 
@@ -69,25 +69,7 @@ def _issue(directory: Path, node: str, days: int) -> int:
         .sign(signer, hashes.SHA256())
     )
     files = directory / f"{node}.pem", directory / f"{node}.key"
-    _replace(files[0], public_pem(certificate), 0o644)
-    _replace(files[1], private_pem(secret), 0o600)
+    replace_file(files[0], public_pem(certificate), 0o644)
+    replace_file(files[1], private_pem(secret), 0o600)
     print(f"{files[0]}, {files[1]}: valid for {days} days; bring them and ca.pem to {node}, as its [tls] says")
     return DONE
-
-
-def _write_new(path: Path, content: bytes, mode: int) -> None:
-    """Raises FileExistsError."""
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
-
-
-def _replace(path: Path, content: bytes, mode: int) -> None:
-    new = path.with_name(f".{path.name}.{os.getpid()}")
-    try:
-        _write_new(new, content, mode)
-        new.replace(path)
-    finally:
-        new.unlink(missing_ok=True)

@@ -24,7 +24,7 @@ from hamgr.links.keys import (
     words_of,
 )
 from hamgr.links.seal import Method
-from hamgr.machine.files import sync_directory, write_private
+from hamgr.machine.files import create_file, write_private
 
 _HEADING = "# hamgr cluster keys: the same file on every node and on the arbiter, mode 0600; the first key seals\n"
 
@@ -50,12 +50,7 @@ def write_keys(path: Path, keys: Keys) -> None:
 
 
 def _write(path: Path, lines: str) -> None:
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-    with os.fdopen(descriptor, "w", encoding="ascii") as file:
-        file.write(_HEADING + lines)
-        file.flush()
-        os.fsync(file.fileno())
-    sync_directory(path.parent)
+    create_file(path, (_HEADING + lines).encode("ascii"))
 
 
 def add_key(path: Path, method: Method) -> int:

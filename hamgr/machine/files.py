@@ -1,4 +1,4 @@
-"""Files and directories for their owner alone, whatever the umask is and whoever makes them first."""
+"""Makes files and directories safely: for their owner alone, and whole whenever the power fails."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import os
 import stat
 from collections.abc import Collection
 from pathlib import Path
+from typing import NamedTuple
 
 
 def private_directory(path: Path) -> None:
@@ -63,28 +64,61 @@ def changeable_by_others(directory: Path) -> str:
     return "can be written by others" if behind.st_mode & 0o022 else ""
 
 
-def write_private(path: Path, text: str) -> None:
-    """In place of what was there (rename(2)), mode 0600, with the owner that it had; on disk when this returns. Bytes
-    that were no UTF-8 when they were read stay what they were. Raises OSError."""
+class Rights(NamedTuple):
+    """Exactly these, whatever the umask is."""
+
+    user: int
+    group: int
+    mode: int
+
+
+def create_file(path: Path, content: bytes, mode: int = 0o600) -> None:
+    """A new file, on disk when this returns. Raises FileExistsError and other OSErrors."""
+    _write_new(path, content, mode)
+    _sync_directory(path.parent)
+
+
+def replace_file(
+    path: Path, content: bytes, mode: int = 0o600, *, rights: Rights | None = None, previous: Path | None = None
+) -> None:
+    """Readers find the old content or all of the new (rename(2)); it is on disk when this returns. Raises OSError.
+
+    rights: in place of this process's user and of `mode`. previous: the old file stays under this name.
+    """
     new = path.with_name(f".{path.name}.{os.getpid()}")
-    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
+    new.unlink(missing_ok=True)  # after a power failure, a daemon often gets the same process number again
     try:
-        with os.fdopen(descriptor, "w", encoding="utf-8", errors="surrogateescape") as file:
-            if path.exists():
-                before = path.stat()
-                if (before.st_uid, before.st_gid) != (os.geteuid(), os.getegid()):
-                    os.fchown(file.fileno(), before.st_uid, before.st_gid)
-            file.write(text)
-            file.flush()
-            os.fsync(file.fileno())
+        _write_new(new, content, mode, rights)
+        if previous is not None:
+            previous.unlink(missing_ok=True)
+            os.link(path, previous)
         os.rename(new, path)
     except BaseException:
         new.unlink(missing_ok=True)
         raise
-    sync_directory(path.parent)
+    _sync_directory(path.parent)
 
 
-def sync_directory(directory: Path) -> None:
+def write_private(path: Path, text: str) -> None:
+    """As `replace_file`: mode 0600, and the owner stays. So do bytes that were no UTF-8 when they were read."""
+    had = path.stat() if path.exists() else None
+    rights = Rights(had.st_uid, had.st_gid, 0o600) if had is not None else None
+    replace_file(path, text.encode(errors="surrogateescape"), rights=rights)
+
+
+def _write_new(path: Path, content: bytes, mode: int, rights: Rights | None = None) -> None:
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, mode)
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(content)
+        file.flush()
+        if rights is not None:
+            os.fchmod(descriptor, rights.mode)
+            if (rights.user, rights.group) != (os.geteuid(), os.getegid()):
+                os.fchown(descriptor, rights.user, rights.group)
+        os.fsync(descriptor)
+
+
+def _sync_directory(directory: Path) -> None:
     """Let a rename survive a power failure (fsync(2): the entry is the directory's)."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:

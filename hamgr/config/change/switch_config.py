@@ -10,7 +10,7 @@ from hamgr.config.problems import ConfigError
 from hamgr.config.secrets import inline
 from hamgr.config.toml import parse
 from hamgr.core.effects import AppliedRecord
-from hamgr.machine.files import sync_directory
+from hamgr.machine.files import Rights, replace_file
 from hamgr.state.store import StateStore, StoreError
 
 PREVIOUS = ".previous"
@@ -60,16 +60,5 @@ def _replace(path: Path, text: bytes, private: bool) -> None:
     if file.read_bytes() == text:
         return  # the last life got as far as this
     had = file.stat()
-    new = file.with_name(f".{file.name}.new")
-    with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o600), "wb") as out:
-        out.write(text)
-        out.flush()
-        os.fchmod(out.fileno(), had.st_mode & (0o700 if private else 0o7777))
-        if (had.st_uid, had.st_gid) != (os.geteuid(), os.getegid()):
-            os.fchown(out.fileno(), had.st_uid, had.st_gid)
-        os.fsync(out.fileno())
-    previous = file.with_name(file.name + PREVIOUS)
-    previous.unlink(missing_ok=True)
-    os.link(file, previous)
-    new.replace(file)
-    sync_directory(file.parent)
+    rights = Rights(had.st_uid, had.st_gid, had.st_mode & (0o700 if private else 0o7777))
+    replace_file(file, text, rights=rights, previous=file.with_name(file.name + PREVIOUS))
