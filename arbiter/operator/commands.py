@@ -27,6 +27,7 @@ from hamgr.core.tiebreak.records import emptied
 from hamgr.links.stream import target
 from hamgr.links.token import Token, digest, new_secret
 from hamgr.machine.typed_name import confirms
+from hamgr.machine.words import counted, utc_minute
 from hamgr.state import explanations
 
 DONE, FAILED, USAGE = 0, 1, 2
@@ -85,11 +86,11 @@ def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
     told = _tell(config)
     port = int(port_of(config.join_listen))
     token = Token(args.cluster, tuple(target(a, port) for a in addresses), fingerprint(signer.certificate), secret)
-    until = f"{datetime.fromtimestamp(ends, UTC):%Y-%m-%d %H:%M} UTC"
+    until = utc_minute(ends)
     if args.json:
         print(json.dumps({"token": str(token), "cluster": args.cluster, "ends": ends, "places": places}))
         return DONE
-    who = ", ".join(nodes) if nodes else f"{places} node{'' if places == 1 else 's'}"
+    who = ", ".join(nodes) if nodes else counted(places, "node")
     print(f"hamgr join {token}")
     print(
         f"\nfor {who} of cluster {args.cluster}, each once, until {until}, at {', '.join(token.joining)}; {told}",

@@ -16,6 +16,7 @@ from arbiter.config import ArbiterConfig
 from arbiter.enrolment.registry import Refused, Roll
 from arbiter.serving.control import NobodyServes, ask
 from arbiter.stores import enrolments, votes
+from hamgr.machine.words import first_few
 from hamgr.state.explanation_text import shown, tell
 from hamgr.state.explanations import kept
 
@@ -48,9 +49,8 @@ class Clusters:
         """That there is none of this name, in a sentence, and which name may have been meant."""
         if close := difflib.get_close_matches(cluster, self.all, n=1):
             return f"there is no cluster {cluster!r} here; did you mean {close[0]}?"
-        named = ", ".join(self.all[:MOST_NAMED]) or "none"
-        more = f" and {len(self.all) - MOST_NAMED} more (hamgr-arbiter list)" if len(self.all) > MOST_NAMED else ""
-        return f"there is no cluster {cluster!r} here; there are: {named}{more}"
+        named = first_few(self.all, MOST_NAMED, "more (hamgr-arbiter list)") or "none"
+        return f"there is no cluster {cluster!r} here; there are: {named}"
 
 
 def clusters_of(config: ArbiterConfig) -> Clusters:

@@ -35,6 +35,7 @@ from hamgr.core.tiebreak.records import ENOUGH, emptied
 from hamgr.links.keys import Keys
 from hamgr.links.seal import Key, Method
 from hamgr.links.stream import SERVER_OPTIONS
+from hamgr.machine.words import counted
 from hamgr.state.explanations import Explanations, ExplanationsError
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc
 
@@ -190,7 +191,7 @@ class Host:
         if self._tls is not None:
             where.append(f"{self._config.tls_listen} (TLS)")
         count = len(self._service.clusters)
-        return f"{' and '.join(where)}, {count} cluster{'' if count == 1 else 's'}"
+        return f"{' and '.join(where)}, {counted(count, 'cluster')}"
 
     def _server(self) -> grpc.aio.Server:
         server = grpc.aio.server(options=_OPTIONS)

@@ -17,7 +17,8 @@ from hamgr.admin.drbd_answer import Answer
 from hamgr.admin.peers import Asked, Links, Served
 from hamgr.core.messages import DrbdOutdate, DrbdOutdated, Packet
 from hamgr.core.status import NodeStatus, Status
-from hamgr.resources import execution as program
+from hamgr.machine.words import HEARD, OFF
+from hamgr.resources import execution
 
 log = logging.getLogger(__name__)
 
@@ -32,9 +33,6 @@ OUTDATE_TIMEOUT = 20.0
 
 NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,126}")
 """Of a DRBD resource; nothing that drbdadm would take for an option."""
-
-HEARD = ("online", "joining", "suspect")
-OFF = ("fenced", "acknowledged")
 
 
 _OF_DRBDADM = {0: Answer.OUTDATED, 5: Answer.INCONSISTENT, 17: Answer.PRIMARY}
@@ -129,10 +127,10 @@ class DrbdPeerHandler:
             return DrbdOutdated(order.request, -1, "that is no name of a DRBD resource")
         try:
             async with asyncio.timeout(OUTDATE_TIMEOUT):
-                ended = await program.run([*self._drbdadm, "outdate", resource])
+                ended = await execution.run([*self._drbdadm, "outdate", resource])
         except TimeoutError:
             return DrbdOutdated(order.request, -1, f"drbdadm outdate {resource} did not end in {OUTDATE_TIMEOUT:g} s")
-        except (program.CantRun, OSError) as error:
+        except (execution.CantRun, OSError) as error:
             return DrbdOutdated(order.request, -1, str(error))
         meaning = {0: "is outdated", 5: "is inconsistent", 17: "is primary here and stays so"}.get(ended.code)
         text = f"{resource} {meaning}" if meaning else f"drbdadm outdate {resource} {ended}"

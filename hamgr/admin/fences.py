@@ -16,6 +16,7 @@ from hamgr.core.messages import FenceTrialAsked, FenceTrialTold, Packet
 from hamgr.core.status import Status
 from hamgr.fencing.postcard import read, write
 from hamgr.fencing.trial import Trial
+from hamgr.machine.words import HEARD
 
 log = logging.getLogger(__name__)
 
@@ -27,8 +28,6 @@ LONGEST_TRIAL = 4
 
 MARGIN = 10.0
 """Seconds beyond that for the way."""
-
-HEARD = ("online", "joining", "suspect")
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from hamgr.admin.running_node import RunningNode
 from hamgr.config.model import Config
 from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, HistoryRecord
 from hamgr.core.messages import FenceNews, Packet, PastFence
+from hamgr.machine.words import HEARD
 from hamgr.state.store import Writer
 
 KEPT = 200
@@ -26,8 +27,6 @@ REPEAT = 15.0
 
 LONGEST = 300
 """Characters of a reason or a detail: each fencing goes over every link, a serial line too."""
-
-HEARD = ("online", "suspect", "joining")
 
 
 class FenceHistory:

@@ -14,6 +14,7 @@ from hamgr.admin.convert import group_to_proto
 from hamgr.admin.peers import Asked, Links, Served
 from hamgr.core.messages import Inquiry, InquiryTold, Packet
 from hamgr.core.status import Balance, Status
+from hamgr.machine.words import HEARD
 from hamgr.v1 import admin_pb2 as pb
 
 REPEAT = 0.5
@@ -27,8 +28,6 @@ MOST = 1 << 20
 
 MOST_MOVES = 500
 """Of one plan: what is left is told when these are done."""
-
-HEARD = ("online", "joining", "suspect")
 
 EXPLAIN, REBALANCE = "explain", "rebalance"
 

@@ -28,6 +28,7 @@ from hamgr.core.electorate import ARBITER
 from hamgr.core.events import ConfigStaged, Verb
 from hamgr.core.messages import ConfigPart, ConfigVerdict, Packet
 from hamgr.links.envelope import Envelope
+from hamgr.machine.words import GONE
 from hamgr.resources.first_probe import first_look, new_groups
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.state.store import Writer
@@ -45,8 +46,6 @@ PATIENCE = 45.0
 
 LONGEST_PROBLEMS = 1500
 """Characters of one node's problems that go back over a slow line."""
-
-GONE = ("left", "fenced", "acknowledged")
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import time
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +12,7 @@ import grpc
 from hamgr.links.codec import Codec
 from hamgr.links.identity import ARBITER_NAME, Identity, IdentityError, read_identity
 from hamgr.links.stream import CHANNEL_OPTIONS, SILENCE_MS
+from hamgr.machine.words import utc_minute
 
 
 def channel_options(deadtime: float) -> list[tuple[str, Any]]:
@@ -49,7 +49,7 @@ class Caller:
             self.codec.reload(fresh.keys.keys, fresh.keys.active)
         assert self._identity is not None
         if time.time() >= self._identity.ends:
-            ended = f"{datetime.fromtimestamp(self._identity.ends, UTC):%Y-%m-%d %H:%M} UTC"
+            ended = utc_minute(self._identity.ends)
             raise IdentityError(f"{self._file}: found a certificate that expired at {ended}: `hamgr join` with a token")
         if where not in self._channels:
             self._channels[where] = self._secure(where, self._identity)

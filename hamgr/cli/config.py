@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path, tell_answer
+from hamgr.machine.words import GONE
 from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
@@ -23,8 +24,6 @@ STAGE_TIMEOUT = 600.0
 SWITCH_TIMEOUT = 120.0
 POLL = 0.2
 """Seconds between two looks at the status."""
-
-GONE = ("left", "fenced", "acknowledged")
 
 
 def config(args: argparse.Namespace) -> int:

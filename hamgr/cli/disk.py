@@ -30,6 +30,7 @@ from hamgr.disk.records import (
     pill_place,
 )
 from hamgr.disk.votes import newest_slip
+from hamgr.machine.words import local_time
 
 SHORTEST_PROVEN = 2.0
 """Seconds: far above the moment that a node needs to take its word back, when it could not reset itself."""
@@ -199,7 +200,7 @@ def _vote_text(vote: dict[str, Any]) -> str:
 def _pill_text(pill: dict[str, Any], node: str) -> str:
     if "damaged" in pill:
         return str(pill["damaged"])
-    at = datetime.fromtimestamp(pill["at"]).strftime("%Y-%m-%d %H:%M:%S")
+    at = local_time(pill["at"])
     return f"from {pill['from']} at {at}, {'acknowledged' if pill['acknowledged'] else 'not acknowledged'} by {node}"
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import argparse
 import json
-import time
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from hamgr.cli.invocation import DONE, socket_path
+from hamgr.machine.words import counted, local_time
 
 if TYPE_CHECKING:
     from hamgr.core.messages import PastFence
@@ -34,7 +34,7 @@ def history(args: argparse.Namespace, node: str) -> int:
 
 def told(fence: PastFence) -> str:
     """Three lines for a human: what, who and why, by what."""
-    when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(fence.asked_at))
+    when = local_time(fence.asked_at)
     took = f" after {fence.finished_at - fence.asked_at:.2f} s" if fence.level else ""
     votes = f" by the votes of {', '.join(fence.votes)}" if fence.votes else ""
     lines = [f"{when}  {fence.node}  {fence.outcome}{took}"]
@@ -43,6 +43,6 @@ def told(fence: PastFence) -> str:
         lines.append(f"    {fence.operator} asked for it too")
     if fence.level:
         devices = ", ".join(fence.devices) or "no device"
-        attempts = f"{fence.attempts} attempt{'' if fence.attempts == 1 else 's'}"
+        attempts = counted(fence.attempts, "attempt")
         lines.append(f"    level {fence.level} ({devices}), {attempts}: {fence.detail}")
     return "\n".join(lines)

@@ -8,7 +8,6 @@ import os
 import socket
 import sys
 from collections.abc import Sequence
-from datetime import UTC, datetime
 from pathlib import Path
 
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
@@ -20,6 +19,7 @@ from hamgr.links.identity import DEFAULT_IDENTITY, Identity, IdentityError, read
 from hamgr.links.stream import target
 from hamgr.links.token import TokenError, parse_token
 from hamgr.machine.files import write_private
+from hamgr.machine.words import utc_minute
 
 
 def join(args: argparse.Namespace) -> int:
@@ -181,4 +181,4 @@ def _print_json(path: Path, identity: Identity) -> None:
 
 
 def _until(ends: float) -> str:
-    return f"valid until {datetime.fromtimestamp(ends, UTC):%Y-%m-%d %H:%M} UTC"
+    return f"valid until {utc_minute(ends)}"

@@ -9,11 +9,10 @@ from typing import TYPE_CHECKING
 
 from hamgr.cli.invocation import DONE, FAILED, USAGE, socket_path, tell_answer
 from hamgr.machine import typed_name
+from hamgr.machine.words import PRESENT
 
 if TYPE_CHECKING:
     from hamgr.core.status import Status
-
-_HEARD = ("self", "online", "suspect", "joining")
 
 
 def quorum(args: argparse.Namespace) -> int:
@@ -40,7 +39,7 @@ def quorum(args: argparse.Namespace) -> int:
 
 
 def lost_nodes(status: Status) -> list[str]:
-    return [node.name for node in status.nodes if node.state not in _HEARD]
+    return [node.name for node in status.nodes if node.state not in PRESENT]
 
 
 def check_list(status: Status) -> str:

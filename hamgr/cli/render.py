@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Announce
 from hamgr.core.status import GroupStatus, GuardStatus, LinkStatus, NodeStatus, Status, runs_another
+from hamgr.machine.words import counted, first_few, local_time
 
 _GOOD_STATES = ("online", "self")
 _RED, _GREEN, _YELLOW = "31", "32", "33"
@@ -107,8 +108,7 @@ def _wrong(status: Status) -> Iterator[str]:
             if not link.up and node.state in _GOOD_STATES:
                 yield f"link {link.link} to {node.name} is down"
     if alone := list(status.without_reserve):
-        more = f" and {len(alone) - MOST_NAMED} more groups" if len(alone) > MOST_NAMED else ""
-        yield f"no other node could run {', '.join(alone[:MOST_NAMED])}{more}"
+        yield f"no other node could run {first_few(alone, MOST_NAMED, 'more groups')}"
     if status.arbiter.configured and not status.arbiter.connected:
         yield "the arbiter does not answer"
     if status.guard is not None and not status.guard.pid:
@@ -165,7 +165,7 @@ def _group(group: GroupStatus) -> str:
 
 def _at(when: float) -> str:
     """In local time; "" when it is not known."""
-    return time.strftime(" at %Y-%m-%d %H:%M:%S", time.localtime(when)) if when else ""
+    return f" at {local_time(when)}" if when else ""
 
 
 def explained(group: GroupStatus, by: str, epoch: int, arbiter: str) -> list[str]:
@@ -178,7 +178,7 @@ def explained(group: GroupStatus, by: str, epoch: int, arbiter: str) -> list[str
 def _node(node: NodeStatus, pinged: bool, weighted: bool) -> str:
     links = [_link(link) for link in node.links]
     parts = [f"{node.name}  {node.state}"]
-    parts += [_votes(node.votes)] if weighted else []
+    parts += [counted(node.votes, "vote")] if weighted else []
     parts += [f"health {node.health}"] if pinged and node.health is not None else []
     parts += ["standby"] if node.standby else []
     parts += ["links: " + ", ".join(links)] if links else []
@@ -191,14 +191,10 @@ def _link(link: LinkStatus) -> str:
     return f"{link.link} {'up' if link.up else 'DOWN'}{_ago(link.heard_ago)}{why}"
 
 
-def _votes(votes: int) -> str:
-    return f"{votes} vote{'' if votes == 1 else 's'}"
-
-
 def _arbiter(status: Status, weighted: bool) -> str:
     arbiter = status.arbiter
     state = "connected" if arbiter.connected else "NOT CONNECTED"
-    state += f"  {_votes(arbiter.votes)}" if weighted else ""
+    state += f"  {counted(arbiter.votes, 'vote')}" if weighted else ""
     learning = "" if arbiter.voter else ", does not vote yet"
     where = f" at {arbiter.address}" if arbiter.address and arbiter.connected else ""
     detail = f": {arbiter.detail}" if arbiter.detail else ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections.abc import Container
 
 NAME = 'a name of letters, digits, "-" and "_", up to 63 characters'
 NODE_NAME = 'a host name: letters, digits, "-" and ".", up to 63 characters, no "-" at an end'
@@ -54,3 +55,11 @@ def split_port(value: str) -> tuple[str, int | None]:
     if check_address(address) or (port is not None and not 1 <= int(port) <= HIGHEST_PORT):
         raise ValueError('an IPv4 or IPv6 address, with a port if need be: "10.0.0.1:5411", "[fd00::1]:5411"')
     return normal(address), None if port is None else int(port)
+
+
+def free_name(name: str, taken: Container[str]) -> str:
+    """The name, or the first of name-2, name-3 that is not `taken`."""
+    count = 1
+    while (free := name if count == 1 else f"{name}-{count}") in taken:
+        count += 1
+    return free

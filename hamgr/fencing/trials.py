@@ -8,14 +8,12 @@ from hamgr.config.model import Config, FenceDeviceConfig
 from hamgr.core.status import Status
 from hamgr.fencing.runner import FenceRunner
 from hamgr.fencing.trial import Hearing, Trial, try_device
-
-_HEARD = ("online", "self", "joining", "suspect")
-"""States of a node of which something was heard just now."""
+from hamgr.machine.words import PRESENT
 
 
 def hearing(status: Status, node: str) -> Hearing:
     """What is known of a node without its fence device."""
-    heard = any(one.name == node and one.state in _HEARD for one in status.nodes)
+    heard = any(one.name == node and one.state in PRESENT for one in status.nodes)
     return Hearing.HEARD if heard else Hearing.SILENT
 
 

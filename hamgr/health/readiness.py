@@ -25,6 +25,7 @@ from hamgr.core.status import FenceDeviceStatus, Status
 from hamgr.fencing.process import AgentNotRun, run_process
 from hamgr.links.codec import Codec
 from hamgr.links.transport import Transport
+from hamgr.machine.words import HEARD
 from hamgr.state.store import Writer
 
 log = logging.getLogger(__name__)
@@ -56,8 +57,6 @@ REPEAT = 60.0
 
 MOST, LONGEST = 2, 120
 """Faults, and groups, that are sent to the other nodes, and characters of each: a link may be a serial line."""
-
-HEARD = ("online", "suspect", "joining")
 
 DISK = "cluster.state_dir"
 MACHINE = "this machine"

@@ -30,7 +30,7 @@ def percentile(counts: Sequence[int], share: float) -> float:
 
 
 class Lateness:
-    """Counts from the start of the daemon; `worst_since` tells of the time since it was last asked."""
+    """Counts from the start of the daemon; `take_recent_max` tells of the time since it was last asked."""
 
     def __init__(self) -> None:
         self.counts = [0] * (len(BOUNDS) + 1)

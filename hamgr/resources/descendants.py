@@ -19,6 +19,7 @@ from pathlib import Path
 
 from hamgr.guard.kin import LEAST, VARIABLE, started
 from hamgr.machine.processes import Process, find, send, still_there
+from hamgr.machine.words import first_few
 from hamgr.resources.resource import ResourceError, ResourceStatus
 
 PAUSE = 0.05
@@ -200,5 +201,4 @@ async def end(processes: Sequence[Process], until: float) -> None:
 
 
 def named(processes: Sequence[Process]) -> str:
-    more = f" and {len(processes) - SHOWN} more" if len(processes) > SHOWN else ""
-    return ", ".join(map(str, processes[:SHOWN])) + more
+    return first_few(processes, SHOWN)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-import time
 from dataclasses import asdict
 
+from hamgr.machine.words import local_time
 from hamgr.state.explanations import Explanation
 
 
@@ -18,7 +18,7 @@ def tell(found: list[Explanation], cluster: str, as_json: bool) -> None:
 
 def shown(explanation: Explanation) -> str:
     """For a human: the decision on one line, and below it what was compared and known."""
-    when = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(explanation.at))
+    when = local_time(explanation.at)
     lines = [f"{when}  {explanation.rule:9}  {explanation.text}"]
     for side in explanation.knew["sides"]:
         nodes = ", ".join(side["nodes"])

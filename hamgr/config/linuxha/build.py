@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from hamgr.config import toml
+from hamgr.config.addresses import free_name
 from hamgr.config.durations import show
 from hamgr.config.kinds import Kinds
 from hamgr.config.linuxha import authkeys, directives, haresources, media, stonith, unicast
@@ -15,7 +16,7 @@ from hamgr.config.linuxha.draft import Draft, nowhere
 from hamgr.config.linuxha.lines import Line, joined_lines_of, lines_of
 from hamgr.config.linuxha.reading import Medium, Reading
 from hamgr.config.linuxha.this_machine import Here
-from hamgr.config.linuxha.values import free_name, table_name
+from hamgr.config.linuxha.values import table_name
 from hamgr.config.model import Config
 from hamgr.config.problems import ConfigError, NotYet, Problem
 from hamgr.config.table import key_of

@@ -6,10 +6,10 @@ import ipaddress
 import re
 from typing import Any
 
-from hamgr.config.addresses import check_address, check_interface, normal
+from hamgr.config.addresses import check_address, check_interface, free_name, normal
 from hamgr.config.linuxha.lines import Line
 from hamgr.config.linuxha.reading import Reading
-from hamgr.config.linuxha.values import free_name, table_name
+from hamgr.config.linuxha.values import table_name
 from hamgr.config.problems import describe
 from hamgr.config.table import did_you_mean, either
 from hamgr.core.cluster import SELECTIONS

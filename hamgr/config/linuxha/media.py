@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 
-from hamgr.config.addresses import HIGHEST_PORT, check_address, check_interface, normal
+from hamgr.config.addresses import HIGHEST_PORT, check_address, check_interface, free_name, normal
 from hamgr.config.durations import show
 from hamgr.config.linuxha import values
 from hamgr.config.linuxha.lines import Line
@@ -144,7 +144,7 @@ def put_pings(reading: Reading) -> None:
         groups = alone if line.word != "ping_group" else {line.words[0]: list(dict.fromkeys(addresses.values()))}
         for word, targets in groups.items():
             taken = reading.draft.tables.get("ping", {})
-            name = values.free_name(values.table_name(word, "target"), taken)
+            name = free_name(values.table_name(word, "target"), taken)
             reading.draft.put(line, "ping", name, value={"targets": targets})
             if dead is not None and "deadping" in reading.times:
                 reading.draft.put(dead[1], "ping", name, "deadtime", value=show(dead[0]))

@@ -6,10 +6,11 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from types import MappingProxyType
 
+from hamgr.config.addresses import free_name
 from hamgr.config.linuxha.draft import nowhere
 from hamgr.config.linuxha.lines import Line, lines_of
 from hamgr.config.linuxha.reading import Reading
-from hamgr.config.linuxha.values import free_name, table_name
+from hamgr.config.linuxha.values import table_name
 from hamgr.config.problems import ConfigError, describe
 from hamgr.config.table import did_you_mean, either
 from hamgr.config.toml import HIGHEST_LEVEL

@@ -45,11 +45,3 @@ def table_name(word: str, fallback: str) -> str:
     """A name that a table may have, as near to the word as can be: "eth0.100" is "eth0-100"."""
     kept = re.sub(r"[^A-Za-z0-9_-]", "-", word, flags=re.ASCII).strip("-_")[:55].rstrip("-_")
     return kept or fallback
-
-
-def free_name(name: str, taken: object) -> str:
-    """The name, or the first of name-2, name-3 that is not `taken` (anything with `in`)."""
-    count = 1
-    while (free := name if count == 1 else f"{name}-{count}") in taken:  # type: ignore[operator]
-        count += 1
-    return free

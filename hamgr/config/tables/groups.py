@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from hamgr.config import durations
-from hamgr.config.addresses import check_name
+from hamgr.config.addresses import check_name, free_name
 from hamgr.config.kinds import Kind, Kinds, Option
 from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.config.problems import describe
@@ -162,7 +162,7 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
         kind = table.text("kind", required=either(kinds) if kinds is not None else "a resource kind")
         if kinds is not None and kind and kind not in kinds:
             table.wrong("kind", either(kinds) + did_you_mean(kind, kinds))
-        name = table.text("name", _free_name(kind, names), check=check_name)
+        name = table.text("name", free_name(kind, names), check=check_name)
         if name in names:
             table.wrong("name", "a name that no other resource of the group has")
         names.add(name)
@@ -178,14 +178,6 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
         timeouts = {**timeouts, **{key: value for key, value in said.items() if value is not None}}
         found.append(ResourceConfig(name, kind, options, **timeouts))
     return tuple(found)
-
-
-def _free_name(kind: str, taken: Collection[str]) -> str:
-    """The kind, or with a second resource of that kind "vip-2", "vip-3"."""
-    count = 1
-    while (name := kind if count == 1 else f"{kind}-{count}") in taken:
-        count += 1
-    return name
 
 
 def _options(table: Table, kind: Kind) -> dict[str, Any]:

@@ -27,6 +27,7 @@ from hamgr.machine.processes import (
     users_of,
     users_of_detached,
 )
+from hamgr.machine.words import first_few
 from hamgr.resources.execution import Unkilled, run
 from hamgr.resources.filesystem import exclusive, unmounting
 from hamgr.resources.filesystem.own_mounts import OwnMounts, Seen
@@ -244,5 +245,4 @@ def named(users: list[Process]) -> str:
 
 
 def listed(processes: list[Process]) -> str:
-    more = f" and {len(processes) - NAMED} more" if len(processes) > NAMED else ""
-    return ", ".join(map(str, processes[:NAMED])) + more
+    return first_few(processes, NAMED)

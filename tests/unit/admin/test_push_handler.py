@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.admin import push as handler_of
+import hamgr.admin.push
 from hamgr.admin.chunks import MAX_TEXT, MOST_PARTS, PART, Incoming, TooLong, pack
 from hamgr.admin.push import PushHandler
 from hamgr.config.toml import parse
@@ -123,7 +123,7 @@ def executable(script: Path) -> None:
 @pytest.fixture
 def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
     """Two nodes between which a third of all packets is lost."""
-    monkeypatch.setattr(handler_of, "REPEAT", 0.02)
+    monkeypatch.setattr(hamgr.admin.push, "REPEAT", 0.02)
     (tmp_path / "key").touch(0o600)
     executable(tmp_path / "web")
     chance = random.Random(4)
@@ -136,7 +136,7 @@ def two(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
 @pytest.fixture
 def with_arbiter(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[Side, Side]:
     """Two nodes with an arbiter; the second has an older file."""
-    monkeypatch.setattr(handler_of, "REPEAT", 0.02)
+    monkeypatch.setattr(hamgr.admin.push, "REPEAT", 0.02)
     (tmp_path / "key").touch(0o600)
     executable(tmp_path / "web")
     net: dict[str, Side] = {}
@@ -255,7 +255,7 @@ async def test_a_node_that_can_not_take_what_it_missed_is_told_of_once(
     a.handler.bring("b", LIVES["b"], digest)
     await asyncio.sleep(0.05)
     assert a.parts == sent, "not again at once"
-    a.now += handler_of.AGAIN
+    a.now += hamgr.admin.push.AGAIN
     executable(tmp_path / "web")
     a.handler.bring("b", LIVES["b"], digest)
     await until(lambda: b.told == [ConfigStaged(digest, ())])
