@@ -2,6 +2,9 @@
 
 Everything happens in one asyncio loop; `post` never blocks. Disk writes, fence agents and resource agents report
 back with events of their own.
+
+The file is long because it names each event and each effect once. Both stay together: an effect leads to the next
+event, and one queue keeps their order. `_do` is a table with one case for each effect.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
-from hamgr.admin.events import EventLog
+from hamgr.admin.events import EventLog, log_level
 from hamgr.config.model import FenceDeviceConfig
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import (
@@ -64,7 +67,7 @@ from hamgr.core.messages import ArbiterAnswer, ArbiterReport, Body, Heartbeat, P
 from hamgr.core.node import Node
 from hamgr.core.status import Balance, FenceDeviceStatus, GuardStatus, Status
 from hamgr.machine.lateness import Lateness
-from hamgr.state.store import Writer
+from hamgr.state.writer import Writer
 
 if TYPE_CHECKING:
     from hamgr.fencing.runner import FenceResult
@@ -82,32 +85,6 @@ PAUSE_THRESHOLD = 0.050
 
 ANSWER_TIME = 110.0
 """Seconds within which who asks gets an answer: longer than the node itself waits, shorter than `hamgr` does."""
-
-_LEVELS = {
-    Kind.NODE_DEAD: logging.WARNING,
-    Kind.NODE_SUSPECTED: logging.WARNING,
-    Kind.NODE_OUTSIDE: logging.WARNING,
-    Kind.LINK_DOWN: logging.WARNING,
-    Kind.ARBITER_LOST: logging.WARNING,
-    Kind.ARBITER_CHANGED: logging.WARNING,
-    Kind.QUORUM_LOST: logging.ERROR,
-    Kind.FENCE_FAILED: logging.ERROR,
-    Kind.FENCE_LIMITED: logging.ERROR,
-    Kind.POWER_ON_FAILED: logging.ERROR,
-    Kind.FENCE_DEVICE_FAILED: logging.ERROR,
-    Kind.GROUP_FAILED: logging.ERROR,
-    Kind.ADDRESS_CONFLICT: logging.ERROR,
-    Kind.SPLIT_BRAIN: logging.CRITICAL,
-    Kind.NODE_DOUBLE: logging.CRITICAL,
-    Kind.DISK_FAILED: logging.ERROR,
-    Kind.NOT_READY: logging.WARNING,
-    Kind.SELF_FENCE: logging.CRITICAL,
-    Kind.PAUSED: logging.WARNING,
-    Kind.LATE: logging.WARNING,
-    Kind.WARNING: logging.WARNING,
-    Kind.TAKEOVER_WAITS: logging.WARNING,
-    Kind.TAKEOVER_ASKED: logging.WARNING,
-}
 
 
 class Sender(Protocol):
@@ -352,31 +329,40 @@ class Host:
             case Fence():
                 self._spawn(self._fence(effect))
             case Reply(request, accomplished, text):
-                waiting = self._asked.pop(request, None)
-                if waiting is not None and not waiting.done():
-                    waiting.set_result((accomplished, text))
+                self._reply(request, accomplished, text)
             case Fault(request, error):
                 text = f"{request} was refused: it led to a fault of hamgr; please report it, with the log of this node"
                 self._announce(Announce(Kind.WARNING, text, self.node.name))
                 log.error("the fault that %s led to:", request, exc_info=error)
             case SelfFence(reason):
-                world.links.mute()
-                if world.arbiter is not None:
-                    world.arbiter.mute()
-                log.critical("self-fence: %s; this node is silent now, so that the others fence it", reason)
-                if world.guard is not None:
-                    world.guard.act(reason)
+                self._self_fence(world, reason)
             case FeedWatchdog(until):
                 if world.guard is not None:
                     world.guard.feed(until)
             case Exit(reason, restart):
-                if world.guard is not None:
-                    world.guard.release()
-                log.info("%s", reason)
-                self.restarts = restart
-                self.ended.set()
+                self._exit(world, reason, restart)
             case Persist():
                 raise AssertionError("a barrier is handled by _perform")
+
+    def _reply(self, request: int, accomplished: bool, text: str) -> None:
+        waiting = self._asked.pop(request, None)
+        if waiting is not None and not waiting.done():
+            waiting.set_result((accomplished, text))
+
+    def _self_fence(self, world: World, reason: str) -> None:
+        world.links.mute()
+        if world.arbiter is not None:
+            world.arbiter.mute()
+        log.critical("self-fence: %s; this node is silent now, so that the others fence it", reason)
+        if world.guard is not None:
+            world.guard.act(reason)
+
+    def _exit(self, world: World, reason: str, restart: bool) -> None:
+        if world.guard is not None:
+            world.guard.release()
+        log.info("%s", reason)
+        self.restarts = restart
+        self.ended.set()
 
     def _wake(self, at: float) -> None:
         if self._timer is not None:
@@ -429,7 +415,7 @@ class Host:
 
     def _announce(self, announce: Announce) -> None:
         self.events.append(announce, time.time(), self._clock())
-        log.log(_LEVELS.get(announce.kind, logging.INFO), "%s: %s", announce.kind.value, announce.text)
+        log.log(log_level(announce.kind), "%s: %s", announce.kind.value, announce.text)
 
     # -- the administrator --------------------------------------------------------------------------------------
 

@@ -18,7 +18,7 @@ from arbiter.etcd.client import Etcd, Put, Unknown
 from arbiter.etcd.leadership import Leadership
 from arbiter.votes.store import StoreError
 from hamgr.core.tiebreak.decide import VoteBook
-from hamgr.state.store import state_from_json, state_to_json
+from hamgr.state.json_format import state_from_json, state_to_json
 
 MOST_AT_ONCE = 60
 """Clusters that are looked up in one request: two keys each, and etcd takes 128 (--max-txn-ops)."""

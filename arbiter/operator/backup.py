@@ -18,7 +18,7 @@ from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.core.tiebreak.records import ENOUGH, put_back
 from hamgr.machine.files import write_private
 from hamgr.machine.typed_name import confirms
-from hamgr.state.store import state_from_json, state_to_json
+from hamgr.state.json_format import state_from_json, state_to_json
 
 FORMAT = 1
 

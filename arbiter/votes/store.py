@@ -14,7 +14,7 @@ from pathlib import Path
 from arbiter.votes.rollback_check import RollbackCheck
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.machine.files import close_to_others, private_directory, private_file
-from hamgr.state.store import state_from_json, state_to_json
+from hamgr.state.json_format import state_from_json, state_to_json
 
 log = logging.getLogger(__name__)
 

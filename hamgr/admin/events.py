@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections import deque
 from dataclasses import dataclass
 
@@ -10,6 +11,37 @@ from hamgr.core.effects import Announce, Kind
 
 KEPT = 1000
 """Events that the log keeps, and that wait for one slow watcher at most."""
+
+
+_LEVELS = {
+    Kind.NODE_DEAD: logging.WARNING,
+    Kind.NODE_SUSPECTED: logging.WARNING,
+    Kind.NODE_OUTSIDE: logging.WARNING,
+    Kind.LINK_DOWN: logging.WARNING,
+    Kind.ARBITER_LOST: logging.WARNING,
+    Kind.ARBITER_CHANGED: logging.WARNING,
+    Kind.QUORUM_LOST: logging.ERROR,
+    Kind.FENCE_FAILED: logging.ERROR,
+    Kind.FENCE_LIMITED: logging.ERROR,
+    Kind.POWER_ON_FAILED: logging.ERROR,
+    Kind.FENCE_DEVICE_FAILED: logging.ERROR,
+    Kind.GROUP_FAILED: logging.ERROR,
+    Kind.ADDRESS_CONFLICT: logging.ERROR,
+    Kind.SPLIT_BRAIN: logging.CRITICAL,
+    Kind.NODE_DOUBLE: logging.CRITICAL,
+    Kind.DISK_FAILED: logging.ERROR,
+    Kind.NOT_READY: logging.WARNING,
+    Kind.SELF_FENCE: logging.CRITICAL,
+    Kind.PAUSED: logging.WARNING,
+    Kind.LATE: logging.WARNING,
+    Kind.WARNING: logging.WARNING,
+    Kind.TAKEOVER_WAITS: logging.WARNING,
+    Kind.TAKEOVER_ASKED: logging.WARNING,
+}
+
+
+def log_level(kind: Kind) -> int:
+    return _LEVELS.get(kind, logging.INFO)
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from hamgr.config.model import Config
 from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, HistoryRecord
 from hamgr.core.messages import FenceNews, Packet, PastFence
 from hamgr.machine.words import HEARD
-from hamgr.state.store import Writer
+from hamgr.state.writer import Writer
 
 KEPT = 200
 """Fencings that a node keeps, of the whole cluster: the newest."""

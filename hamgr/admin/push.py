@@ -31,7 +31,7 @@ from hamgr.links.envelope import Envelope
 from hamgr.machine.words import GONE
 from hamgr.resources.first_probe import first_look, new_groups
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.state.store import Writer
+from hamgr.state.writer import Writer
 
 log = logging.getLogger(__name__)
 

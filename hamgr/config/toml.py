@@ -4,35 +4,32 @@ from __future__ import annotations
 
 import hashlib
 import tomllib
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hamgr.config import addresses, known_agents
-from hamgr.config.advice.warnings import warnings
+from hamgr.config import addresses
 from hamgr.config.kinds import Kinds
 from hamgr.config.model import (
     DEFAULT_ADMIN_SOCKET,
-    DEFAULT_ARBITER_PORT,
-    DEFAULT_ARBITER_TLS_PORT,
     DEFAULT_FENCE_DELAY,
     DEFAULT_STATE_DIR,
     DEFAULT_SYSRQ_TRIGGER,
     GUARD_SUFFIX,
-    ArbiterConfig,
     Config,
-    FenceDeviceConfig,
     GroupConfig,
     LinkConfig,
     SelfFence,
     TlsConfig,
 )
-from hamgr.config.problems import ConfigError, ConfigWarning, Problem, describe
+from hamgr.config.problems import ConfigError, Problem, describe
 from hamgr.config.table import Mistakes, Table, did_you_mean, either
 from hamgr.config.tables import (
     alerts,
+    arbiter,
     capacity,
     fabric_fence,
+    fence_devices,
     groups,
     health_checks,
     links,
@@ -45,13 +42,7 @@ from hamgr.config.tables import (
 )
 from hamgr.core.cluster import MAX_NODES, ClusterSpec, LinkSpec, Mode, NodeSpec, Placement, QuorumLoss
 
-__all__ = ["ConfigError", "ConfigWarning", "Problem", "build", "digest", "load", "parse", "tables_in", "warnings"]
-
 DIGEST_DIGITS = 16
-MOST_ATTEMPTS = 100
-HIGHEST_LEVEL = 9
-DISK_TIMEOUT = 30.0
-"""Seconds for an answer to a pill, and then the proven time of the disk, which is up to 20 s on older ones."""
 SHORTEST_CHECK_INTERVAL = 1.0
 """Seconds; BMCs are slow machines."""
 HIGHEST_PRIORITY = 99
@@ -69,7 +60,6 @@ FACILITIES = (
 
 _AGENT_DIRS = (Path("/usr/sbin"), Path("/sbin"))
 _TLS_FILES = ("ca", "certificate", "key")
-_RESERVED_OPTIONS = ("action", "nodename")
 
 
 def load(path: Path, kinds: Kinds | None = None) -> Config:
@@ -132,7 +122,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
     link_tables = root.tables("link", required="at least one table [link.NAME]")
     node_tables = root.tables("node", required=f"{links.MIN_NODES} to {MAX_NODES} tables [node.NAME]")
     all_links = links.read(root, link_tables, node_tables, times)
-    devices = _fence_devices(root, node_tables)
+    devices = fence_devices.read(root, node_tables)
     cluster_name = cluster.text("name", required=addresses.NAME, check=addresses.check_name)
     mode = Mode(cluster.choice("mode", "automatic", [mode.value for mode in Mode]))
     placement = Placement(cluster.choice("placement", "prefer", [placement.value for placement in Placement]))
@@ -140,7 +130,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
     group_specs, group_configs = groups.read(root, capacities, kinds, mode, placement)
     quorum_table = root.table("quorum")
     algorithm = quorum.read_algorithm(quorum_table, has_arbiter)
-    arbiter, tie_breaker = _arbiter(arbiter_table, node_tables) if has_arbiter else (None, "")
+    arbiter_config, tie_breaker = arbiter.read(arbiter_table, node_tables) if has_arbiter else (None, "")
     tie, standing = quorum.read_ties(quorum_table, node_tables, has_arbiter)
     quorum_table.finish()
     on_quorum_loss = QuorumLoss(cluster.choice("on_quorum_loss", "stop", [policy.value for policy in QuorumLoss]))
@@ -152,7 +142,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
             fence_levels=len({device.level for device in devices if device.node == node}),
             watchdog_timeout=watchdogs[node].timeout if node in watchdogs else None,
             votes=votes[node],
-            fence_delays=_fence_delays(devices, node),
+            fence_delays=fence_devices.delays(devices, node),
             capacity=capacities[node],
         )
         for node in node_tables
@@ -189,7 +179,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
         links=all_links,
         fence_devices=devices,
         groups=group_configs,
-        arbiter=arbiter,
+        arbiter=arbiter_config,
         state_dir=cluster.file_path("state_dir", DEFAULT_STATE_DIR),
         admin_socket=_socket(cluster),
         agent_dirs=_agent_dirs(cluster),
@@ -265,115 +255,6 @@ def _tls(root: Table) -> TlsConfig | None:
     files = {key: table.file_path(key, Path(), required="the absolute path of a PEM file") for key in _TLS_FILES}
     table.finish()
     return TlsConfig(**files)
-
-
-ARBITER_ADDRESSES = 'IP addresses, with a port if need be: ["10.0.9.10", "10.0.9.11:5411"]'
-
-
-def _arbiter(table: Table, nodes: Collection[str]) -> tuple[ArbiterConfig, str]:
-    if "disk" not in table.values:
-        arbiter = _arbiter_host(table)
-    else:
-        for key in ("address", "addresses", "port", "identity"):
-            table.take(key, None, _not_beside_a_disk)
-        arbiter = ArbiterConfig("", disks=links.per_node(table, "disk", tuple(nodes), links.check_device("disk"), True))
-    tie_breaker = table.choice("tie_breaker", "", nodes)
-    table.finish()
-    return arbiter, tie_breaker
-
-
-def _not_beside_a_disk(value: Any) -> None:
-    raise ValueError("a host (address, port) or a disk, not both")
-
-
-def _arbiter_host(table: Table) -> ArbiterConfig:
-    def convert(value: Any) -> tuple[str, int | None]:
-        if not isinstance(value, str):
-            raise ValueError(addresses.ADDRESS)
-        return addresses.split_port(value)
-
-    def convert_all(value: Any) -> list[tuple[str, int | None]]:
-        if not isinstance(value, list) or not value:
-            raise ValueError(ARBITER_ADDRESSES)
-        found = [convert(one) for one in value]
-        if len(set(found)) < len(found):
-            raise ValueError(f"each address once; {ARBITER_ADDRESSES}")
-        return found
-
-    nothing: tuple[str, int | None] = ("", None)
-    if "addresses" not in table.values:
-        places = [table.take("address", nothing, convert, f"{addresses.ADDRESS}, or a `disk` in its place")]
-    else:
-        places = table.take("addresses", [nothing], convert_all, ARBITER_ADDRESSES)
-        if "address" in table.values:
-            table.take("address", nothing, convert)
-            table.wrong("address", "address for one, or addresses for several, not both")
-    if any(port is not None for _address, port in places) and "port" in table.values:
-        table.wrong("port", "a port in the address or as key, not both")
-    identity = table.optional_path("identity")
-    usual = DEFAULT_ARBITER_PORT if identity is None else DEFAULT_ARBITER_TLS_PORT
-    port = table.number("port", usual, 1, addresses.HIGHEST_PORT)
-    first, *more = [(address, own or port) for address, own in places]
-    return ArbiterConfig(*first, tuple(more), identity)
-
-
-def _fence_devices(root: Table, nodes: Collection[str]) -> tuple[FenceDeviceConfig, ...]:
-    devices: list[FenceDeviceConfig] = []
-    for name, table in root.tables("fence").items():
-        if allowed := addresses.check_name(name):
-            root.mistakes.note(table.path, describe(name), allowed)
-        agent = table.text("agent", required="a fence agent, by name or absolute path", check=_agent)
-        said = "unfence" in table.values or agent.rpartition("/")[2] in known_agents.KEYS
-        unfence = table.flag("unfence", True) if said else None
-        devices.append(
-            FenceDeviceConfig(
-                name=name,
-                node=table.choice("node", "", nodes, required=True),
-                agent=agent,
-                level=table.number("level", 1, 1, HIGHEST_LEVEL),
-                timeout=table.duration("timeout", DISK_TIMEOUT if agent == "fence_hamgr_disk" else 20.0),
-                timeout_given="timeout" in table.values,
-                attempts=table.number("attempts", 3, 1, MOST_ATTEMPTS),
-                options=_fence_options(table.table("options")),
-                unfence=unfence,
-                unfence_check=fabric_fence.read_check(table, unfence),
-                delay=table.duration("delay", 0.0, 0.0),
-            )
-        )
-        table.finish()
-    return tuple(devices)
-
-
-def _fence_delays(devices: Collection[FenceDeviceConfig], node: str) -> tuple[float, ...]:
-    """Of each fence level of the node: the longest of its devices, which are all to wait."""
-    own = [device for device in devices if device.node == node]
-    levels = sorted({device.level for device in own})
-    return tuple(max(device.delay for device in own if device.level == level) for level in levels)
-
-
-def _agent(value: str) -> str:
-    return "" if "/" not in value or value.startswith("/") else "a fence agent, by name or absolute path"
-
-
-def _fence_options(table: Table) -> dict[str, str]:
-    """As the agent reads them on stdin, a line `name=value` each (ClusterLabs fence agent API)."""
-    options: dict[str, str] = {}
-    for name, value in table.values.items():
-        if name in _RESERVED_OPTIONS:
-            table.wrong(name, f"any option but {' and '.join(_RESERVED_OPTIONS)}, which hamgr itself hands over")
-        elif not name.isprintable() or not name or "=" in name or name.startswith("#"):
-            table.wrong(name, 'an option name without "=" and control characters')
-        elif isinstance(value, bool):
-            options[name] = "1" if value else "0"
-        elif isinstance(value, (str, int, float)) and _fits_a_line(value):
-            options[name] = str(value)
-        else:
-            table.wrong(name, "a text of one line, a number, true or false")
-    return options
-
-
-def _fits_a_line(value: str | int | float) -> bool:
-    return value.isprintable() if isinstance(value, str) else abs(value) < 10**20
 
 
 def _check_owned_addresses(root: Table, links: tuple[LinkConfig, ...], all_groups: tuple[GroupConfig, ...]) -> None:

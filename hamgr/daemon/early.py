@@ -26,7 +26,8 @@ from hamgr.links.transport import Transport
 from hamgr.machine import hardware
 from hamgr.resources.started_groups import started_groups
 from hamgr.state.binding import bind
-from hamgr.state.store import StateStore, Writer
+from hamgr.state.store import StateStore
+from hamgr.state.writer import Writer
 
 
 class Early:

@@ -26,7 +26,7 @@ from hamgr.fencing.process import AgentNotRun, run_process
 from hamgr.links.codec import Codec
 from hamgr.links.transport import Transport
 from hamgr.machine.words import HEARD
-from hamgr.state.store import Writer
+from hamgr.state.writer import Writer
 
 log = logging.getLogger(__name__)
 

@@ -6,18 +6,14 @@ import fcntl
 import json
 import logging
 import os
-import queue
 import secrets
 import sqlite3
-import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import asdict, astuple
+from dataclasses import asdict
 from pathlib import Path
-from typing import Any
 
-from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.durable import Durable
 from hamgr.core.effects import (
     AppliedRecord,
@@ -28,9 +24,9 @@ from hamgr.core.effects import (
     StagedRecord,
     TrialRecord,
 )
-from hamgr.core.electorate import Electorate, Electorates
 from hamgr.core.messages import PastFence
 from hamgr.machine.files import close_to_others, private_directory, private_file
+from hamgr.state.json_format import fence_from_json, state_from_json, state_to_json
 
 log = logging.getLogger(__name__)
 
@@ -85,86 +81,6 @@ insert or ignore into meta values ('applied', '0');
 
 class StoreError(Exception):
     """The state directory can't be used; the text says which, why, and what to do."""
-
-
-def state_to_json(state: ClusterState) -> str:
-    """A cluster state as text. Incarnations are written as text: they need all 64 bits."""
-    return json.dumps(
-        {
-            "epoch": state.stamp.epoch,
-            "view": state.stamp.view,
-            "coordinator": state.coordinator,
-            "roster": [
-                [entry.node, str(entry.incarnation), entry.standing.value, entry.reset_ms] for entry in state.roster
-            ],
-            # Beside the roster: what wrote and reads it without them goes on doing so.
-            "machines": {entry.node: str(entry.machine) for entry in state.roster if entry.machine},
-            "untold": {entry.node: entry.untold for entry in state.roster if entry.untold},
-            "pins": [list(pin) for pin in state.pins],
-            "maintenance": state.maintenance,
-            "config": astuple(state.config),
-            "proposed": astuple(state.proposed),
-            "pushing": state.pushing,
-            "shots": [[shot.node, shot.age] for shot in state.shots],
-            "shot_for": [shot.groups for shot in state.shots],
-            "owners": [list(owner) for owner in state.owners],
-            "arbiter": state.arbiter,
-            "next_arbiter": state.next_arbiter,
-            "failures": [astuple(failure) for failure in state.failures],
-            "voters": _voters_to_json(state.electorates.current),
-            "coming_voters": _voters_to_json(state.electorates.coming),
-        }
-    )
-
-
-def state_from_json(text: str) -> ClusterState:
-    if not text:
-        return ClusterState()
-    found = json.loads(text)
-    machines, untold = found.get("machines", {}), found.get("untold", {})
-    shots = found.get("shots", ())
-    return ClusterState(
-        Stamp(found["epoch"], found["view"]),
-        found["coordinator"],
-        tuple(
-            RosterEntry(
-                node,
-                int(incarnation),
-                Standing(word),
-                sum(reset_ms),
-                int(machines.get(node, 0)),
-                tuple(untold.get(node, ())),
-            )
-            for node, incarnation, word, *reset_ms in found["roster"]
-        ),
-        tuple((group, node) for group, node in found["pins"]),
-        found.get("maintenance", False),
-        ConfigStamp(*found.get("config", ())),
-        ConfigStamp(*found.get("proposed", ())),
-        found.get("pushing", False),
-        tuple(
-            Shot(node, age, tuple(groups))
-            for (node, age), groups in zip(shots, found.get("shot_for") or [()] * len(shots), strict=True)
-        ),
-        tuple((group, node) for group, node in found.get("owners", ())),
-        Electorates(_voters_from_json(found.get("voters")), _voters_from_json(found.get("coming_voters"))),
-        arbiter=found.get("arbiter", ""),
-        next_arbiter=found.get("next_arbiter", ""),
-        failures=tuple(Failure(*failure) for failure in found.get("failures", ())),
-    )
-
-
-def _voters_to_json(voters: Electorate) -> dict[str, object]:
-    return {"nodes": dict(voters.nodes), "arbiter": voters.arbiter, "tie": voters.tie} if voters else {}
-
-
-def _voters_from_json(found: dict[str, Any] | None) -> Electorate:
-    return Electorate(found["nodes"], found["arbiter"], tie=found["tie"]) if found else Electorate()
-
-
-def _fence_from_json(text: str) -> PastFence:
-    found = json.loads(text)
-    return PastFence(**{**found, "votes": tuple(found["votes"]), "devices": tuple(found["devices"])})
 
 
 class StateStore:
@@ -231,6 +147,13 @@ class StateStore:
         return StoreError(f"state_dir {self.path}: {error}")
 
     @contextmanager
+    def _as_store_error(self) -> Iterator[None]:
+        try:
+            yield
+        except sqlite3.Error as error:
+            raise self._failed(error) from error
+
+    @contextmanager
     def without_waiting(self) -> Iterator[None]:
         """Nothing that is written meanwhile waits for the disk: a power failure may take the last of it back."""
         self._db.execute("pragma synchronous = normal")
@@ -241,51 +164,40 @@ class StateStore:
 
     def recall(self, key: str) -> str:
         """What was written under this key; "" for nothing."""
-        try:
+        with self._as_store_error():
             row = self._db.execute("select value from meta where key = ?", (key,)).fetchone()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
         return str(row[0]) if row is not None else ""
 
     def note(self, key: str, value: str) -> None:
-        try:
+        with self._as_store_error():
             self._db.execute("insert or replace into meta values (?, ?)", (key, value))
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
 
     def forget(self) -> None:
         """What this node voted and stored may be old: it learns anew before it votes, as with an empty directory.
 
         What humans want to know, or have decided of this node, stays: the history of fencings, and its standby.
         """
-        try:
-            with self._together():
-                self._db.execute("update node set initialised = 0, epoch = 0, voted_for = '', state = ''")
-                self._db.execute("update meta set value = '0' where key = 'applied'")
-                self._db.execute("delete from configs")
-                self._db.execute("delete from fences where outcome = ''")
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
+        with self._as_store_error(), self._together():
+            self._db.execute("update node set initialised = 0, epoch = 0, voted_for = '', state = ''")
+            self._db.execute("update meta set value = '0' where key = 'applied'")
+            self._db.execute("delete from configs")
+            self._db.execute("delete from fences where outcome = ''")
 
     def next_incarnation(self) -> int:
         """A new life of this node: a start counter that is kept here, and chance, in case the directory is wiped."""
-        try:
+        with self._as_store_error():
             self._db.execute("insert into meta values ('starts', '1') on conflict do update set value = value + 1")
             (starts,) = self._db.execute("select value from meta where key = 'starts'").fetchone()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
         return (int(starts) & 0x7FFFFFFF) << 32 | secrets.randbits(32)
 
     def load(self) -> Durable:
-        try:
+        with self._as_store_error():
             row = self._db.execute("select initialised, epoch, voted_for, standby, state from node").fetchone()
             fences = self._db.execute(
                 "select fence, node, incarnation, level, epoch, reason from fences where outcome = '' order by fence"
             ).fetchall()
             staged = self._db.execute("select digest, idle from configs order by number").fetchall()
             (applied,) = self._db.execute("select value from meta where key = 'applied'").fetchone()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
         initialised, epoch, voted_for, standby, state = row
         return Durable(
             initialised=bool(initialised),
@@ -302,21 +214,17 @@ class StateStore:
         )
 
     def history(self) -> tuple[PastFence, ...]:
-        try:
+        with self._as_store_error():
             rows = self._db.execute("select fence from history order by number").fetchall()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
-        return tuple(_fence_from_json(text) for (text,) in rows)
+        return tuple(fence_from_json(text) for (text,) in rows)
 
     def unhistoric(self) -> list[tuple[FenceRecord, float]]:
         """The fencings of an earlier life that never came into the history, with the time of day when they began."""
-        try:
+        with self._as_store_error():
             rows = self._db.execute(
                 "select fence, node, incarnation, level, epoch, reason, outcome, detail, operator, votes, attempts,"
                 " asked_at from fences order by asked_at"
             ).fetchall()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
         return [
             (
                 FenceRecord(
@@ -339,15 +247,13 @@ class StateStore:
 
     def text(self, digest: str) -> bytes:
         """The text of a staged configuration."""
-        try:
+        with self._as_store_error():
             (text,) = self._db.execute("select text from configs where digest = ?", (digest,)).fetchone()
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
         return bytes(text)
 
     def write(self, record: Record) -> None:
         """Have the record on disk when this returns."""
-        try:
+        with self._as_store_error():
             match record:
                 case FenceRecord():
                     self._write_fence(record)
@@ -370,8 +276,6 @@ class StateStore:
                 "update node set initialised = ?, epoch = ?, voted_for = ?, standby = ?, state = ?",
                 (int(kept.initialised), kept.epoch, kept.voted_for, int(kept.standby), state_to_json(kept.state)),
             )
-        except sqlite3.Error as error:
-            raise self._failed(error) from error
 
     def _try(self, room: int) -> None:
         """Have room for more than a record takes. The database may have some left in itself, and soon need more."""
@@ -465,34 +369,3 @@ def initialise(state_dir: Path, cluster: str, node: str) -> None:
         store.write(InitialisedRecord(0))
     finally:
         store.close()
-
-
-class Writer:
-    """Writes records in a thread of its own, in order, so that a slow disk never holds the heartbeats up."""
-
-    def __init__(self, store: StateStore, call: Callable[[Callable[[], None]], object]) -> None:
-        """call: runs a function in the caller's loop (`loop.call_soon_threadsafe`)."""
-        self._store = store
-        self._call = call
-        self._queue: queue.SimpleQueue[tuple[Record, Callable[[str], None]] | None] = queue.SimpleQueue()
-        self._thread = threading.Thread(target=self._run, name="hamgr-writer", daemon=True)
-        self._thread.start()
-
-    def write(self, record: Record, done: Callable[[str], None]) -> None:
-        """Write, then call `done("")`, or `done(reason)` if it could not be written."""
-        self._queue.put((record, done))
-
-    def _run(self) -> None:
-        while (item := self._queue.get()) is not None:
-            record, done = item
-            reason = ""
-            try:
-                self._store.write(record)
-            except StoreError as error:
-                reason = str(error)
-            self._call(lambda done=done, reason=reason: done(reason))  # type: ignore[misc]
-
-    def close(self) -> None:
-        """Write what is queued, then end the thread."""
-        self._queue.put(None)
-        self._thread.join()

@@ -13,7 +13,7 @@ from hamgr.config.linuxha.reading import Reading
 from hamgr.config.linuxha.values import table_name
 from hamgr.config.problems import ConfigError, describe
 from hamgr.config.table import did_you_mean, either
-from hamgr.config.toml import HIGHEST_LEVEL
+from hamgr.config.tables.fence_devices import HIGHEST_LEVEL
 
 _IPMI = "external/ipmi NODE ADDRESS USER PASSWORD INTERFACE"
 _NULL = "null NODE NODE"

@@ -9,8 +9,9 @@ import pytest
 
 from hamgr.config.local import local_warnings
 from hamgr.config.model import AlertConfig, Config, MailConfig, ProgramConfig, WebhookConfig
+from hamgr.config.problems import ConfigError
 from hamgr.config.tables.alerts import ALARMING
-from hamgr.config.toml import ConfigError, load
+from hamgr.config.toml import load
 from hamgr.core.effects import Kind
 
 HEAD = """

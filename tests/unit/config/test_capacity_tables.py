@@ -6,8 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.model import Config
-from hamgr.config.toml import ConfigError, load, warnings
+from hamgr.config.problems import ConfigError
+from hamgr.config.toml import load
 from hamgr.core.cluster import Placement
 
 TEXT = """

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.toml import load, warnings
+from hamgr.config.advice.warnings import warnings
+from hamgr.config.toml import load
 
 EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
 BMC_B = "[fence.bmc-b]\n"

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import Config
-from hamgr.config.toml import ConfigError, load
+from hamgr.config.problems import ConfigError
+from hamgr.config.toml import load
 
 HEAD = """
 [cluster]

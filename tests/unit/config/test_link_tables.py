@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from hamgr.config.model import Config, LinkConfig, PingConfig
+from hamgr.config.problems import ConfigError
 from hamgr.config.tables.links import LINK_KINDS as CONFIGURED_KINDS
-from hamgr.config.toml import ConfigError, load
+from hamgr.config.toml import load
 from hamgr.links.link import LINK_KINDS
 
 HEAD = """

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.toml import load, warnings
+from hamgr.config.advice.warnings import warnings
+from hamgr.config.toml import load
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.resources.ocf.advice import mistakes
 from hamgr.resources.ocf.options import agent_of, parameters_of

@@ -6,9 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.problems import ConfigError
 from hamgr.config.secrets import without_secrets
-from hamgr.config.toml import load, warnings
+from hamgr.config.toml import load
 
 EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
 IN_A_FILE = 'password_file = "/etc/hamgr/bmc.password"'

@@ -6,10 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.change.difference import impossible
 from hamgr.config.local import local_warnings
 from hamgr.config.model import Config, SelfFence, WatchdogConfig
-from hamgr.config.toml import ConfigError, load, warnings
+from hamgr.config.problems import ConfigError
+from hamgr.config.toml import load
 
 EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hamgr.config.toml import load, warnings
+from hamgr.config.advice.warnings import warnings
+from hamgr.config.toml import load
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 SMALL = Path(__file__).parents[3] / "docs" / "example-small.toml"

@@ -9,8 +9,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hamgr.config import durations
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.model import HealthCheckConfig
-from hamgr.config.toml import ConfigError, load, warnings
+from hamgr.config.problems import ConfigError
+from hamgr.config.toml import load
 from hamgr.core.cluster import Mode
 from hamgr.core.electorate import Electorate
 

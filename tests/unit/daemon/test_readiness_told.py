@@ -24,7 +24,8 @@ from hamgr.links.codec import Codec
 from hamgr.links.keyfile import write_key_file
 from hamgr.links.keys import load_keys
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.state.store import StateStore, Writer
+from hamgr.state.store import StateStore
+from hamgr.state.writer import Writer
 
 CONFIG = """
 [cluster]

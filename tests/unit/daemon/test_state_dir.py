@@ -28,7 +28,8 @@ from hamgr.core.messages import PastFence
 from hamgr.core.votes.election import UNKNOWN_VOTE
 from hamgr.resources.resource import Surroundings
 from hamgr.resources.start_marks import Mark
-from hamgr.state.store import StateStore, StoreError, Writer, initialise
+from hamgr.state.store import StateStore, StoreError, initialise
+from hamgr.state.writer import Writer
 
 STATE = ClusterState(
     Stamp(4, 2),
