@@ -44,6 +44,17 @@ def render(status: Status, colour: bool = False) -> str:
         lines.append(f"  arbiter  {_arbiter(status, weighted)}")
     if status.guard is not None:
         lines.append(f"  guard of {status.node}  {_guard(status.guard)}")
+    lines += _troubles(status)
+    waits = [*status.waits, *(f"{group.name}: {wait}" for group in status.groups for wait in group.waits)]
+    for title, texts in (("waiting", waits), ("warnings", status.warnings), ("what you can do", _advice(status))):
+        if texts:
+            lines += ["", _paint(title, _YELLOW, colour), *(f"  {text}" for text in dict.fromkeys(texts))]
+    return "\n".join(lines) + "\n"
+
+
+def _troubles(status: Status) -> list[str]:
+    """The sections on fencing, and on what a takeover would lack."""
+    lines: list[str] = []
     if status.fences:
         lines += ["", "fencing"]
         for fence in status.fences:
@@ -61,11 +72,7 @@ def render(status: Status, colour: bool = False) -> str:
     if status.without_reserve:
         lines += ["", "groups that would not go on if their node died"]
         lines += [f"  {group}: {why}" for group, why in status.without_reserve.items()]
-    waits = [*status.waits, *(f"{group.name}: {wait}" for group in status.groups for wait in group.waits)]
-    for title, texts in (("waiting", waits), ("warnings", status.warnings), ("what you can do", _advice(status))):
-        if texts:
-            lines += ["", _paint(title, _YELLOW, colour), *(f"  {text}" for text in dict.fromkeys(texts))]
-    return "\n".join(lines) + "\n"
+    return lines
 
 
 def is_well(status: Status) -> bool:
@@ -88,12 +95,27 @@ def _wrong(status: Status) -> Iterator[str]:
         yield f"OVERRIDE: {status.override}"
     if not status.quorate:
         yield "NO QUORUM, nothing is started"
+    yield from _wrong_with_groups(status)
+    yield from _wrong_with_nodes(status)
+    if alone := list(status.without_reserve):
+        yield f"no other node could run {first_few(alone, MOST_NAMED, 'more groups')}"
+    if status.arbiter.configured and not status.arbiter.connected:
+        yield "the arbiter does not answer"
+    if status.guard is not None and not status.guard.pid:
+        yield f"nothing guards what {status.node} runs"
+    yield from _wrong_with_fencing(status)
+
+
+def _wrong_with_groups(status: Status) -> Iterator[str]:
     for group in status.groups:
         wanted = GroupState.STARTED if group.enabled else GroupState.STOPPED
         if group.state is not wanted or (group.enabled and not group.owner):
             yield f"group {group.name} is {group.state.value}{f' on {group.owner}' if group.owner else ''}"
         for failure in group.failures:
             yield f"group {group.name} failed on {failure.node}{_at(failure.at)}"
+
+
+def _wrong_with_nodes(status: Status) -> Iterator[str]:
     own = next((node.config for node in status.nodes if node.state == "self"), "")
     for node in status.nodes:
         if node.state not in _GOOD_STATES:
@@ -107,12 +129,9 @@ def _wrong(status: Status) -> Iterator[str]:
         for link in node.links:
             if not link.up and node.state in _GOOD_STATES:
                 yield f"link {link.link} to {node.name} is down"
-    if alone := list(status.without_reserve):
-        yield f"no other node could run {first_few(alone, MOST_NAMED, 'more groups')}"
-    if status.arbiter.configured and not status.arbiter.connected:
-        yield "the arbiter does not answer"
-    if status.guard is not None and not status.guard.pid:
-        yield f"nothing guards what {status.node} runs"
+
+
+def _wrong_with_fencing(status: Status) -> Iterator[str]:
     for fence in status.fences:
         if fence.outcome in ("failed", "unknown"):
             yield f"node {fence.node} could not be fenced"
@@ -127,17 +146,7 @@ def _wrong(status: Status) -> Iterator[str]:
 
 def _advice(status: Status) -> list[str]:
     """Commands, whole, that can help with what is wrong."""
-    advice = []
-    for fence in status.fences:
-        if fence.outcome in ("failed", "unknown"):
-            advice.append(f"make sure with your own eyes that {fence.node} is off, then: hamgr fence ack {fence.node}")
-        elif fence.outcome == "asked":
-            name = fence.node
-            advice.append(f"have {name} fenced: hamgr fence {name}; if it is off: hamgr fence ack {name}")
-        elif fence.outcome == "limited":
-            advice.append(f"find out why {fence.node} fails again and again, then fence it: hamgr fence {fence.node}")
-    if bad := [device.name for device in status.devices if not device.good]:
-        advice.append(f"mend {', '.join(bad)}, then try it from {status.node}: fence-test")
+    advice = _fencing_advice(status)
     for group in status.groups:
         for where, state in group.states.items():
             if state == GroupState.FAILED.value and where not in [failure.node for failure in group.failures]:
@@ -152,6 +161,21 @@ def _advice(status: Status) -> list[str]:
             advice.append(f"let {node.name} run groups again: hamgr online {node.name}")
     if status.role == "learning":
         advice.append("is this cluster new, and never ran? Stop hamgrd here, then: hamgr init; start hamgrd")
+    return advice
+
+
+def _fencing_advice(status: Status) -> list[str]:
+    advice = []
+    for fence in status.fences:
+        if fence.outcome in ("failed", "unknown"):
+            advice.append(f"make sure with your own eyes that {fence.node} is off, then: hamgr fence ack {fence.node}")
+        elif fence.outcome == "asked":
+            name = fence.node
+            advice.append(f"have {name} fenced: hamgr fence {name}; if it is off: hamgr fence ack {name}")
+        elif fence.outcome == "limited":
+            advice.append(f"find out why {fence.node} fails again and again, then fence it: hamgr fence {fence.node}")
+    if bad := [device.name for device in status.devices if not device.good]:
+        advice.append(f"mend {', '.join(bad)}, then try it from {status.node}: fence-test")
     return advice
 
 

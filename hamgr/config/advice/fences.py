@@ -63,52 +63,65 @@ def warnings(config: Config) -> Iterator[tuple[str, str]]:
                 f'`hamgr fence ack {node.name}`; add [fence.NAME] with node = "{node.name}"',
             )
     for device in config.fence_devices:
-        agent = known_agents.name(device)
-        if agent in known_agents.SWITCHES_NOTHING:
-            yield from _switches_nothing(config, device)
-        if device.options.get("missing_as_off", "0") != "0":
+        yield from _of_device(config, device)
+
+
+def _of_device(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str]]:
+    agent = known_agents.name(device)
+    if agent in known_agents.SWITCHES_NOTHING:
+        yield from _switches_nothing(config, device)
+    if device.options.get("missing_as_off", "0") != "0":
+        yield (
+            f"fence.{device.name}.options.missing_as_off",
+            "a machine that the device does not know reads off, also when its name is wrong: that does not count,"
+            f" and {device.node} is not fenced unless another device of its level knows it; leave the option out",
+        )
+    if agent in _WEAK_AGENTS:
+        yield f"fence.{device.name}.agent", _WEAK_AGENTS[agent].format(node=device.node)
+    yield from _stays_off(config, device)
+    if agent == _MANUAL:
+        yield from _manual(config, device)
+    if agent == "fence_hamgr_disk" and not any(link.reset and device.node in link.nodes for link in config.links):
+        yield (
+            f"fence.{device.name}.agent",
+            f"node {device.node} would do nothing for a poison pill: it has no link of kind disk with `reset`; add "
+            'reset = "/proc/sysrq-trigger" to the link with the same device',
+        )
+    if shuts_out_only(device) and alone(config, device):
+        yield f"fence.{device.name}.agent", _shut_out(device)
+    if agent == "fence_hamgr_ssh":
+        yield from _proof(config, device)  # it must be on the victim's own links
+    else:
+        yield from _on_own_link(config, device)
+
+
+def _stays_off(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str]]:
+    agent = known_agents.name(device)
+    if config.fence_reboots and agent in _WITHOUT_ON:
+        yield (
+            f"fence.{device.name}.agent",
+            f'fence_action = "reboot" switches nothing on with {agent}: {_WITHOUT_ON[agent]}; for the rest, give '
+            f"node {device.node} a device that can, in the same level",
+        )
+    elif config.fence_reboots and agent in known_agents.WITHOUT_POWER and _nobody_switches_on(config, device):
+        yield (
+            f"fence.{device.name}.agent",
+            f'fence_action = "reboot" switches nothing on with {agent}: {device.node} stays as it is; give it a'
+            " device that switches its power, in the same level",
+        )
+
+
+def _on_own_link(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str]]:
+    address = next((device.options[o] for o in _FENCE_ADDRESS_OPTIONS if o in device.options), "")
+    network = usual_network(address)
+    for link in config.links:
+        if network and network == usual_network(link.addresses.get(device.node, "")):
             yield (
-                f"fence.{device.name}.options.missing_as_off",
-                "a machine that the device does not know reads off, also when its name is wrong: that does not count,"
-                f" and {device.node} is not fenced unless another device of its level knows it; leave the option out",
+                f"fence.{device.name}.options",
+                f"the fence device on the node's own link: {address} and link {link.name} of node "
+                f"{device.node} are in one network, and when that fails the node is both silent and can't be "
+                "fenced, so its groups stay down; put the device on another network",
             )
-        if agent in _WEAK_AGENTS:
-            yield f"fence.{device.name}.agent", _WEAK_AGENTS[agent].format(node=device.node)
-        if config.fence_reboots and agent in _WITHOUT_ON:
-            yield (
-                f"fence.{device.name}.agent",
-                f'fence_action = "reboot" switches nothing on with {agent}: {_WITHOUT_ON[agent]}; for the rest, give '
-                f"node {device.node} a device that can, in the same level",
-            )
-        elif config.fence_reboots and agent in known_agents.WITHOUT_POWER and _nobody_switches_on(config, device):
-            yield (
-                f"fence.{device.name}.agent",
-                f'fence_action = "reboot" switches nothing on with {agent}: {device.node} stays as it is; give it a'
-                " device that switches its power, in the same level",
-            )
-        if agent == _MANUAL:
-            yield from _manual(config, device)
-        if agent == "fence_hamgr_disk" and not any(link.reset and device.node in link.nodes for link in config.links):
-            yield (
-                f"fence.{device.name}.agent",
-                f"node {device.node} would do nothing for a poison pill: it has no link of kind disk with `reset`; add "
-                'reset = "/proc/sysrq-trigger" to the link with the same device',
-            )
-        if shuts_out_only(device) and alone(config, device):
-            yield f"fence.{device.name}.agent", _shut_out(device)
-        if agent == "fence_hamgr_ssh":
-            yield from _proof(config, device)
-            continue  # it must be on the victim's own links
-        address = next((device.options[o] for o in _FENCE_ADDRESS_OPTIONS if o in device.options), "")
-        network = usual_network(address)
-        for link in config.links:
-            if network and network == usual_network(link.addresses.get(device.node, "")):
-                yield (
-                    f"fence.{device.name}.options",
-                    f"the fence device on the node's own link: {address} and link {link.name} of node "
-                    f"{device.node} are in one network, and when that fails the node is both silent and can't be "
-                    "fenced, so its groups stay down; put the device on another network",
-                )
 
 
 def passwords(config: Config) -> Iterator[tuple[str, str]]:

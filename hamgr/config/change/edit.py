@@ -131,6 +131,16 @@ def without_node(text: str, node: str) -> str:
         if len(group["nodes"]) == 1:
             raise EditError(f"group {name} may run on {node} alone: first give it another node, or take it out")
         group["nodes"].remove(node)
+    _take_off_links(root, node)
+    for name in [name for name, device in root.get("fence", {}).items() if device.get("node") == node]:
+        del root["fence"][name]
+    if root.get("arbiter", {}).get("tie_breaker") == node:
+        del root["arbiter"]["tie_breaker"]
+    _forget_two_node(root, len(nodes))
+    return tomlkit.dumps(root)
+
+
+def _take_off_links(root: Any, node: str) -> None:
     for link, name in _naming(root, "link", "nodes", node):
         link["nodes"].remove(node)
         if len(link["nodes"]) < TWO:
@@ -139,12 +149,6 @@ def without_node(text: str, node: str) -> str:
         for key in ("interface", "device"):
             if isinstance(table.get(key), Mapping) and node in table[key]:
                 del table[key][node]
-    for name in [name for name, device in root.get("fence", {}).items() if device.get("node") == node]:
-        del root["fence"][name]
-    if root.get("arbiter", {}).get("tie_breaker") == node:
-        del root["arbiter"]["tie_breaker"]
-    _forget_two_node(root, len(nodes))
-    return tomlkit.dumps(root)
 
 
 def with_arbiter(text: str, addresses: Sequence[str], identity: str) -> str:
