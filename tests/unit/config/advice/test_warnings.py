@@ -9,7 +9,7 @@ import pytest
 from hamgr.config.advice.warnings import warnings
 from hamgr.config.toml import load
 
-EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
+EXAMPLE = (Path(__file__).parents[4] / "docs" / "example.toml").read_text()
 
 ARBITER = 'address = "10.77.9.10"'
 

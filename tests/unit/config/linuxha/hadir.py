@@ -16,7 +16,7 @@ from hamgr.resources.kinds import RESOURCE_KINDS
 
 TWO_NODES = "bcast eth0 eth1\nnode a b\nauto_failback on\nstonith_host * null a b\n"
 AUTHKEYS = "auth 1\n1 sha1 a-long-secret-of-many-letters\n"
-SAMPLES = Path(__file__).parent / "heartbeat_samples"
+SAMPLES = Path(__file__).parent / "samples"
 
 
 def ha_dir(path: Path, ha_cf: str, haresources: str = "", authkeys: str = AUTHKEYS, more: str = "") -> Path:

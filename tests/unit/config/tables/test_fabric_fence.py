@@ -10,7 +10,7 @@ from hamgr.config.advice.warnings import warnings
 from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load
 
-EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
+EXAMPLE = (Path(__file__).parents[4] / "docs" / "example.toml").read_text()
 BMC_B = """[fence.bmc-b]
 node = "b"
 """

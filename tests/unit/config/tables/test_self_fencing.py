@@ -13,7 +13,7 @@ from hamgr.config.model import Config, SelfFence, WatchdogConfig
 from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load
 
-EXAMPLE = (Path(__file__).parents[3] / "docs" / "example.toml").read_text()
+EXAMPLE = (Path(__file__).parents[4] / "docs" / "example.toml").read_text()
 
 NODE_A = "[node.a]\n"
 DOG = 'watchdog = "/dev/watchdog"\nwatchdog_timeout = "10s"\n'

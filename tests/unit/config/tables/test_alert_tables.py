@@ -82,7 +82,7 @@ def test_events_are_added_to_the_usual_ones(tmp_path: Path) -> None:
 
 
 def test_the_example_of_the_documentation_is_good(tmp_path: Path) -> None:
-    document = (Path(__file__).parents[3] / "docs" / "alerts.md").read_text()
+    document = (Path(__file__).parents[4] / "docs" / "alerts.md").read_text()
     lines = document.partition("\nThen,")[0].splitlines()
     path = tmp_path / "hamgr.toml"
     path.write_text("\n".join([HEAD, *(line.strip() for line in lines if line.startswith("    "))]))
@@ -90,7 +90,7 @@ def test_the_example_of_the_documentation_is_good(tmp_path: Path) -> None:
 
 
 def test_the_documentation_names_what_is_told_of_by_default() -> None:
-    document = (Path(__file__).parents[3] / "docs" / "alerts.md").read_text()
+    document = (Path(__file__).parents[4] / "docs" / "alerts.md").read_text()
     listed = document.partition('`"default"`: ')[2].partition(";")[0]
     assert [re.sub(r"\(.*?\)", "", name).strip() for name in listed.split(",")] == [kind.value for kind in ALARMING]
 
