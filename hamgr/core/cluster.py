@@ -8,6 +8,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from hamgr.core.electorate import ARBITER, LOWEST, Electorate, Electorates
 
@@ -159,7 +160,7 @@ class LinkSpec:
         return not self.nodes or (one in self.nodes and other in self.nodes)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ClusterSpec:
     """All that the core is configured with. The order of `nodes` is their rank: the first is preferred.
 
@@ -269,4 +270,8 @@ class ClusterSpec:
         return self.nodes[self.rank(name)]
 
     def group(self, name: str) -> GroupSpec:
-        return next(group for group in self.groups if group.name == name)
+        return self._groups_by_name[name]
+
+    @cached_property
+    def _groups_by_name(self) -> dict[str, GroupSpec]:
+        return {group.name: group for group in self.groups}

@@ -484,7 +484,7 @@ class Node:
             self.voting.due,
             self.following.due,
             self.leases.until if now < self.leases.until else FOREVER,
-            *self.own_groups.deadlines(),
+            *self.own_groups.deadlines(before=self._next_beat),
             *self.outbox.deadlines(),
             *self.coordinating.deadlines(now),
         )

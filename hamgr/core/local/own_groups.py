@@ -8,6 +8,7 @@ changes the state of a group is in this one file.
 from __future__ import annotations
 
 import enum
+from collections import Counter
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 
@@ -46,6 +47,8 @@ class Busy(enum.Enum):
     START = "start"
     STOP = "stop"
 
+
+_LOADED = (GroupState.STARTED, GroupState.STARTING)
 
 _ENDS: dict[Busy, frozenset[GroupState]] = {
     Busy.IDLE: frozenset({GroupState.FAILED}),
@@ -93,6 +96,13 @@ class LocalGroup:
         return self.runs_since + self.spec.failure_timeout
 
     @property
+    def due(self) -> float:
+        """When the passing of time may change something of it."""
+        never = float("inf")
+        barred, proven = self.barred_until if self.barred else never, self.proven_at if self.given_up else never
+        return min(self.stop_by, self.look_at, barred, proven)
+
+    @property
     def doubtful(self) -> bool:
         return self.given_up > 0 and self.state is GroupState.STOPPED
 
@@ -122,6 +132,12 @@ class OwnGroups:
         self.me = me
         self._outbox = outbox
         self.groups = {group.name: LocalGroup(group, begun=begun is None or group.name in begun) for group in groups}
+        # A node asks for these after every event. With a thousand groups it must not look at each for that.
+        self.load = 0
+        """The sum of the priorities of the groups that run, or are being started."""
+        self._in_state = Counter(group.state for group in self.groups.values())
+        self._due = float("inf")
+        """No group has a deadline before this time."""
         self.changed = False
         self.may_start = False
         """This node holds its lease and is fit to run something."""
@@ -131,21 +147,18 @@ class OwnGroups:
         """When the clock of `now` began, in seconds since 1970: for people."""
 
     @property
-    def load(self) -> int:
-        running = (GroupState.STARTED, GroupState.STARTING)
-        return sum(group.spec.priority for group in self.groups.values() if group.state in running)
-
-    @property
     def running(self) -> tuple[str, ...]:
         return tuple(name for name, group in self.groups.items() if group.state is GroupState.STARTED)
 
     @property
     def all_stopped(self) -> bool:
-        return not any(group.active for group in self.groups.values())
+        return self._in_state[GroupState.STOPPED] == len(self.groups)
 
     @property
     def stop_failed(self) -> list[str]:
         """What hamgr started here and can't stop."""
+        if not self._in_state[GroupState.STOP_FAILED]:
+            return []
         return [name for name, group in self.groups.items() if group.state is GroupState.STOP_FAILED and group.begun]
 
     @property
@@ -155,6 +168,8 @@ class OwnGroups:
     @property
     def ours_stopped(self) -> bool:
         """Nothing runs here that hamgr started."""
+        if self._in_state[GroupState.STOPPED] + self._in_state[GroupState.STOP_FAILED] < len(self.groups):
+            return False
         return not any(group.active and not group.untold for group in self.groups.values())
 
     @property
@@ -222,6 +237,7 @@ class OwnGroups:
             group.instruction = Instruction.NONE
 
     def order(self, now: float, run: Collection[str], keep: Collection[str]) -> None:
+        run, keep = set(run), set(keep)
         for name, group in self.groups.items():
             if name in run:
                 group.instruction = Instruction.RUN
@@ -235,18 +251,14 @@ class OwnGroups:
         until all is stopped."""
         if self.hands_off:
             return
+        # One that can't be stopped is not waited for.
+        running = (one for one in self.groups.values() if one.active and one.state is not GroupState.STOP_FAILED)
+        needed = {leader for one in running for leader in one.spec.after}
         for name, group in self.groups.items():
             group.instruction = Instruction.RELEASE
             busy = group.busy is Busy.STOP or group.state is GroupState.STOP_FAILED
-            if group.active and not busy and not self._needed(name):
+            if group.active and not busy and name not in needed:
                 self._stop(now, name, group, reason)
-
-    def _needed(self, name: str) -> bool:
-        """A group that was started after this one still runs here. One that can't be stopped is not waited for."""
-        return any(
-            name in other.spec.after and other.active and other.state is not GroupState.STOP_FAILED
-            for other in self.groups.values()
-        )
 
     def leave_alone(self, hands_off: bool) -> None:
         """The maintenance begins or ends here. At its end every group is looked at, since orders that came meanwhile
@@ -288,7 +300,7 @@ class OwnGroups:
         before = group.state
         group.busy = Busy.IDLE
         group.stop_by = float("inf")
-        group.state = state
+        self._set_state(group, state)
         if state is not GroupState.STARTED:
             group.runs_since = float("inf")
         elif before is not GroupState.STARTED:
@@ -299,7 +311,7 @@ class OwnGroups:
         if state is GroupState.STOPPED and was_stop:
             group.begun = False
         if before is GroupState.STOP_FAILED and state is GroupState.FAILED:
-            group.state = GroupState.STOP_FAILED  # it was only looked at again
+            self._set_state(group, GroupState.STOP_FAILED)  # it was only looked at again
         group.look_at = now + LOOK_AGAIN if group.untold else float("inf")
         if state is GroupState.STARTED and was_start:
             self._outbox.tell(Kind.GROUP_STARTED, f"{name} runs on {self.me}", self.me, name)
@@ -314,6 +326,7 @@ class OwnGroups:
                 self._remember(now, group, f"it can't be stopped: {detail}")
         elif state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
             self._failed(now, name, group)
+        self._due = min(self._due, group.due)
         self._reconcile(now, name, group)
 
     def unasked(self, now: float, lease_until: float, name: str, reason: str) -> None:
@@ -382,23 +395,32 @@ class OwnGroups:
         elif group.state is GroupState.STARTED and (group.instruction is Instruction.RELEASE or group.barred):
             self._stop(now, name, group, "the coordinator asked for it")
 
+    def _set_state(self, group: LocalGroup, state: GroupState) -> None:
+        self.load += group.spec.priority * ((state in _LOADED) - (group.state in _LOADED))
+        self._in_state[group.state] -= 1
+        self._in_state[state] += 1
+        group.state = state
+
     def _start(self, name: str, group: LocalGroup) -> None:
         group.busy = Busy.START
         group.begun = True
-        group.state = GroupState.STARTING
+        self._set_state(group, GroupState.STARTING)
         self.changed = True
         self._outbox.tell(Kind.GROUP_STARTING, f"starting {name} on {self.me}", self.me, name)
         self._outbox.act(StartGroup(name))
 
     def _stop(self, now: float, name: str, group: LocalGroup, reason: str) -> None:
         group.busy = Busy.STOP
-        group.state = GroupState.STOPPING
+        self._set_state(group, GroupState.STOPPING)
         group.stop_by = now + group.spec.stop_timeout + STOP_GRACE
+        self._due = min(self._due, group.due)
         self.changed = True
         self._outbox.tell(Kind.GROUP_STOPPING, f"stopping {name} on {self.me}: {reason}", self.me, name)
         self._outbox.act(StopGroup(name))
 
     def expire(self, now: float) -> None:
+        if now < self._due:
+            return
         for name, group in self.groups.items():
             if now >= group.stop_by:
                 self.reported(now, name, GroupState.STOP_FAILED, "the stop did not come to an end")
@@ -413,8 +435,12 @@ class OwnGroups:
                 self.changed = True
             if group.given_up and now >= group.proven_at:
                 group.given_up = 0
+        self._due = min(group.due for group in self.groups.values())
 
-    def deadlines(self) -> Iterator[float]:
+    def deadlines(self, before: float = float("inf")) -> Iterator[float]:
+        """At least those that come before this time."""
+        if before <= self._due:
+            return
         for group in self.groups.values():
             if group.busy is Busy.STOP:
                 yield group.stop_by

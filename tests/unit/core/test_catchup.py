@@ -52,7 +52,7 @@ def test_what_a_voter_knows_is_stored_before_it_is_counted_on() -> None:
     late = node(state=ClusterState())
     assert late.voting.wins({"a", "b"})
     late.catchup.learns(state())
-    assert [record.state for record in late.records.pending.values()] == [state()]  # type: ignore[union-attr]
+    assert [record.state for record in late.disk.pending.values()] == [state()]  # type: ignore[union-attr]
     assert not late.voting.wins({"a", "b", "c"})
 
 

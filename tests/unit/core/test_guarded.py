@@ -89,7 +89,7 @@ def test_a_shorter_time_is_said_at_once_and_before_anything_is_started() -> None
     node.step(100.0, Tick())
     node.step(100.1, ResourceReported("web", GroupState.STOPPED, ""))
     node.step(100.2, Tick())
-    node.own_groups.groups["web"].state = GroupState.STARTING  # as an order has it
+    node.own_groups._set_state(node.own_groups.groups["web"], GroupState.STARTING)  # as an order has it
     effects = node.step(100.25, Tick())
     assert effects[0] == FeedWatchdog(100.0 + LEASE + KEEPALIVE), "no heartbeat is due yet"
 

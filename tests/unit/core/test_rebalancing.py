@@ -26,7 +26,7 @@ def spread(*names: str, **more: object) -> Cluster:
         found.post("a", OperatorAsked(request, Verb.TAKEOVER, "c", name))
     found.run(2.0)
     for name in names:
-        coordinator(found).unpin(name)
+        coordinator(found).draft.unpin({name})
     assert owners(found, *names) == " ".join("c" for _ in names)
     found.replies.clear()
     return found
@@ -120,7 +120,7 @@ def test_what_an_operator_wants_somewhere_stays_unless_it_is_named() -> None:
     assert ask(found, "g1", "a", "g1")[0]
     found.run(1.0)
     assert owners(found, "g1", "g2") == "a c"
-    assert coordinator(found).pinned("g1") == ""
+    assert coordinator(found).draft.pinned("g1") == ""
 
 
 def test_another_move_than_the_one_that_was_shown_is_not_made() -> None:

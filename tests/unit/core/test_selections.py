@@ -52,7 +52,7 @@ def test_a_node_gives_up_what_is_at_home_elsewhere_and_stays_online(word: str) -
     cluster.ask("a", Verb.TAKEOVER, "a", "all")
     assert cluster.ask("a", Verb.STANDBY, "a", word) == Reply(2, True, "db runs on b")
     assert cluster.where() == {"web": ["a"], "db": ["b"]}
-    assert not cluster.nodes["a"].standby
+    assert not cluster.nodes["a"].condition.standby
 
 
 def test_a_node_gives_up_its_own_groups_once_and_can_take_them_again() -> None:
