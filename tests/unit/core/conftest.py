@@ -1,0 +1,1 @@
+"""With this file here, pytest lets the tests in the folders below import `wholenodes`."""
