@@ -7,6 +7,12 @@ from enum import Enum
 
 from hamgr.core.electorate import Electorates
 
+FAILURES_KEPT = 20
+"""Failures that the cluster state holds, and that a node reports: the newest. Both must fit into a packet."""
+
+LONGEST_FAILURE = 200
+"""Characters of a service's words."""
+
 
 class Standing(Enum):
     """What the coordinators have recorded of a node's incarnation in the replicated cluster state."""

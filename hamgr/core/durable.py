@@ -21,10 +21,14 @@ from hamgr.core.effects import (
     TrialRecord,
     VoteRecord,
 )
-from hamgr.core.votes.election import UNKNOWN_VOTE
 
 STAGED = 8
 """Configurations that are kept to be switched to; of more, the newest, and what is proposed or committed."""
+
+
+UNKNOWN_VOTE = "?"
+"""The vote of an epoch in which this node may have voted before its state directory was wiped
+(`hamgr.core.votes.learning`)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,8 @@ from hamgr.core.local.answers import Answers
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.peers.membership import Membership, microseconds
+from hamgr.core.messages import microseconds
+from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.reign.fence_plans import Plan, too_slow
 from hamgr.core.replication import Replication

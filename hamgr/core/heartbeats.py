@@ -13,9 +13,9 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import Heartbeat
+from hamgr.core.messages import Heartbeat, microseconds
 from hamgr.core.peers.delivery import Delivery
-from hamgr.core.peers.membership import Change, Changed, Membership, Peer, microseconds
+from hamgr.core.peers.membership import Change, Changed, Membership, Peer
 from hamgr.core.peers.mesh import Mesh
 from hamgr.core.status import runs_another
 from hamgr.core.votes.arbitration import Arbitration

@@ -14,6 +14,13 @@ from hamgr.core.cluster import GroupState
 from hamgr.core.cluster_state import ClusterState, ConfigStamp, Stamp
 from hamgr.core.electorate import Electorate
 
+MICROSECOND = 1e-6
+
+
+def microseconds(now: float) -> int:
+    """A time as messages carry it."""
+    return int(now * 1_000_000)
+
 
 @dataclass(frozen=True, slots=True)
 class Echo:

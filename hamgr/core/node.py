@@ -14,7 +14,7 @@ from collections.abc import Collection
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.coordinating import Coordinating
-from hamgr.core.durable import Durable
+from hamgr.core.durable import UNKNOWN_VOTE, Durable
 from hamgr.core.effects import (
     Effect,
     Fault,
@@ -100,7 +100,7 @@ from hamgr.core.undo import Memory
 from hamgr.core.votes.arbitration import Arbitration
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.doubles import Doubles
-from hamgr.core.votes.election import UNKNOWN_VOTE, Election
+from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
 from hamgr.core.votes.learning import Learning
 from hamgr.core.votes.leases import Leases

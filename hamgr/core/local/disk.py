@@ -13,8 +13,7 @@ from hamgr.core.effects import Kind, Persist, Record, Reply, Send, StateRecord, 
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import ForwardReply
-from hamgr.core.peers.membership import microseconds
+from hamgr.core.messages import ForwardReply, microseconds
 
 LONGEST_QUIET = 16
 """Deadtimes without a failure that are asked for at most, before the disk counts as good again."""

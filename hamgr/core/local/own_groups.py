@@ -13,10 +13,10 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 
 from hamgr.core.cluster import GroupSpec, GroupState
+from hamgr.core.cluster_state import FAILURES_KEPT, LONGEST_FAILURE
 from hamgr.core.effects import Kind, Probe, StartGroup, StopGroup
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.messages import GroupReport
-from hamgr.core.reign.failures import KEPT, LONGEST
 
 STOP_GRACE = 5.0
 """Seconds beyond a group's stop time-out after which a host that reports nothing counts as a failed stop."""
@@ -184,7 +184,7 @@ class OwnGroups:
 
     def reports(self) -> tuple[GroupReport, ...]:
         failed = sorted((group.failure_at, name) for name, group in self.groups.items() if group.failure)
-        left_out = {name for _at, name in failed[:-KEPT]}
+        left_out = {name for _at, name in failed[:-FAILURES_KEPT]}
         return tuple(
             replace(self.report(name), failure="", failed_at=0.0) if name in left_out else self.report(name)
             for name in self.groups
@@ -368,7 +368,7 @@ class OwnGroups:
         self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
 
     def _remember(self, now: float, group: LocalGroup, said: str) -> None:
-        words = " ".join(said.split())[:LONGEST]
+        words = " ".join(said.split())[:LONGEST_FAILURE]
         group.failure, group.failure_at = words or "it said nothing", self.epoch_at + now
 
     def _reconcile(self, now: float, name: str, group: LocalGroup) -> None:

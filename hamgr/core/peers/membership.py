@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 
 from hamgr.core.cluster import Timing
 from hamgr.core.cluster_state import RosterEntry
-from hamgr.core.messages import Echo, Heartbeat
+from hamgr.core.messages import MICROSECOND, Echo, Heartbeat, microseconds
 from hamgr.core.peers.identity import (
     NOT_HEARD,
     OFF,
@@ -30,12 +30,6 @@ from hamgr.core.peers.identity import (
     last_at_work,
     succession,
 )
-
-MICROSECOND = 1e-6
-
-
-def microseconds(now: float) -> int:
-    return int(now * 1_000_000)
 
 
 class Liveness(enum.Enum):

@@ -5,14 +5,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from hamgr.core.cluster_state import Failure
+from hamgr.core.cluster_state import FAILURES_KEPT, Failure
 from hamgr.core.messages import GroupReport
-
-KEPT = 20
-"""Failures that the cluster state holds, and that a node reports: the newest. Both must fit into a packet."""
-
-LONGEST = 200
-"""Characters of a service's words."""
 
 
 class Failures:
@@ -42,4 +36,4 @@ class Failures:
     def stamped(self) -> tuple[Failure, ...]:
         """For the cluster state."""
         newest = sorted(self._known.values(), key=lambda one: (one.at, one.group, one.node))
-        return tuple(newest[-KEPT:])
+        return tuple(newest[-FAILURES_KEPT:])

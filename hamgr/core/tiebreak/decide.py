@@ -20,8 +20,7 @@ from typing import TypeAlias
 
 from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.electorate import ARBITER, Electorates
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport
-from hamgr.core.peers.membership import MICROSECOND
+from hamgr.core.messages import MICROSECOND, ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.choice import Side, best, larger_unheard, side_of
 
 FORMER_LIVES = 1024

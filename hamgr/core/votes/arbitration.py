@@ -21,8 +21,8 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport
-from hamgr.core.peers.membership import Membership, microseconds
+from hamgr.core.messages import ArbiterAnswer, ArbiterReport, microseconds
+from hamgr.core.peers.membership import Membership
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.election import Claim, Election
 from hamgr.core.votes.leadership import Leadership

@@ -12,13 +12,10 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from hamgr.core.cluster_state import ClusterState, newest
+from hamgr.core.durable import UNKNOWN_VOTE
 from hamgr.core.electorate import ARBITER
 from hamgr.core.epochs import next_of_everybody
 from hamgr.core.local.this_node import ThisNode
-
-UNKNOWN_VOTE = "?"
-"""The vote of an epoch in which this node may have voted before its state directory was wiped
-(`hamgr.core.votes.learning`)."""
 
 
 @dataclass(slots=True)

@@ -23,8 +23,8 @@ from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import LearnReply, LearnRequest
-from hamgr.core.peers.membership import Membership, microseconds
+from hamgr.core.messages import LearnReply, LearnRequest, microseconds
+from hamgr.core.peers.membership import Membership
 from hamgr.core.votes.arbitration import Arbitration, counts
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.election import Election

@@ -11,8 +11,8 @@ from collections.abc import Container, Iterable
 
 from hamgr.core.electorate import ARBITER, NEVER, Electorates
 from hamgr.core.epochs import is_overriding
-from hamgr.core.messages import ArbiterAnswer
-from hamgr.core.peers.membership import MICROSECOND, Peer
+from hamgr.core.messages import MICROSECOND, ArbiterAnswer
+from hamgr.core.peers.membership import Peer
 
 FOREVER = float("inf")
 

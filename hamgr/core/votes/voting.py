@@ -15,8 +15,8 @@ from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import VoteReply, VoteRequest
-from hamgr.core.peers.membership import Liveness, Membership, Peer, microseconds
+from hamgr.core.messages import VoteReply, VoteRequest, microseconds
+from hamgr.core.peers.membership import Liveness, Membership, Peer
 from hamgr.core.peers.mesh import Mesh
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.votes.arbitration import Arbitration

@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hamgr.core.cluster import Timing
-from hamgr.core.messages import Echo, Heartbeat
-from hamgr.core.peers.membership import Change, Liveness, Membership, microseconds
+from hamgr.core.messages import Echo, Heartbeat, microseconds
+from hamgr.core.peers.membership import Change, Liveness, Membership
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=5.0, lease=3.0)
 ME, MY_LIFE = "a", 100

@@ -6,9 +6,9 @@ import pytest
 
 from hamgr.core.cluster import Timing
 from hamgr.core.cluster_state import RosterEntry, Standing
-from hamgr.core.messages import Echo, Heartbeat
+from hamgr.core.messages import Echo, Heartbeat, microseconds
 from hamgr.core.peers.identity import Life, Succession, succession
-from hamgr.core.peers.membership import Change, Membership, microseconds
+from hamgr.core.peers.membership import Change, Membership
 
 TIMING = Timing(keepalive=0.2, warntime=0.5, deadtime=1.0, initdead=5.0, lease=3.0)
 ME, MY_LIFE = "a", 100

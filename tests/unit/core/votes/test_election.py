@@ -6,10 +6,10 @@ import pytest
 
 from hamgr.core.cluster import ClusterSpec, NodeSpec
 from hamgr.core.cluster_state import ClusterState, Stamp
-from hamgr.core.durable import Durable
+from hamgr.core.durable import UNKNOWN_VOTE, Durable
 from hamgr.core.effects import FenceRecord, InitialisedRecord, StandbyRecord, StateRecord, VoteRecord
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.votes.election import UNKNOWN_VOTE, Election
+from hamgr.core.votes.election import Election
 
 THREE = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b"), NodeSpec("c")))
 TWO = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b")), two_node=True)

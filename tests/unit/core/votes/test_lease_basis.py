@@ -5,8 +5,8 @@ from __future__ import annotations
 from hamgr.core.cluster import ClusterSpec, NodeSpec
 from hamgr.core.electorate import NEVER, Electorate, Electorates
 from hamgr.core.epochs import next_of
-from hamgr.core.messages import ArbiterAnswer, Heartbeat
-from hamgr.core.peers.membership import Liveness, Peer, microseconds
+from hamgr.core.messages import ArbiterAnswer, Heartbeat, microseconds
+from hamgr.core.peers.membership import Liveness, Peer
 from hamgr.core.votes.quorum import arbiter_voted, coordinator_lease_basis, member_lease_basis, nodes_behind
 
 THREE = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b"), NodeSpec("c")))
