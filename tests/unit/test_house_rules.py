@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from pathlib import Path
 
 import hamgr.core
@@ -29,3 +30,20 @@ def test_a_write_into_another_part_is_noticed() -> None:
 def test_no_part_of_the_core_writes_into_another() -> None:
     found = [f"{path.name}:{write}" for path in CORE.rglob("*.py") for write in foreign_writes(path.read_text())]
     assert found == []
+
+
+def test_the_core_imports_nothing_that_touches_the_world() -> None:
+    sources = "".join(path.read_text() for path in CORE.rglob("*.py"))
+    imported = set(re.findall(r"(?m)^ *(?:import|from(?= \S+ import)) (\w+)", sources))
+    pure = (
+        "__future__ collections dataclasses enum fractions functools hamgr heapq itertools math random re types typing"
+    )
+    assert imported <= set(pure.split())
+
+
+def test_the_map_and_the_tour_name_files_that_exist() -> None:
+    root = CORE.parents[1]
+    text = (root / "docs" / "architecture.md").read_text() + (root / "CONTRIBUTING.md").read_text()
+    named = re.findall(r"`(\w+/[\w/]+\.py)`", text)
+    assert named
+    assert [name for name in named if not any((base / name).exists() for base in (root, CORE.parent, CORE))] == []

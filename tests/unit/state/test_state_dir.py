@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.core.cluster_state import ClusterState, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.durable import UNKNOWN_VOTE
 from hamgr.core.effects import (
     FenceRecord,
     HistoryRecord,
@@ -25,7 +26,6 @@ from hamgr.core.effects import (
     VoteRecord,
 )
 from hamgr.core.messages import PastFence
-from hamgr.core.votes.election import UNKNOWN_VOTE
 from hamgr.resources.resource import Surroundings
 from hamgr.resources.start_marks import Mark
 from hamgr.state.store import StateStore, StoreError, initialise
