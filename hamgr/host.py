@@ -170,9 +170,9 @@ class Host:
         self._tasks: set[asyncio.Task[None]] = set()
         self._unready: dict[str, dict[str, tuple[str, bool]]] = {}
         self.alert_faults: Callable[[], tuple[str, ...]] = tuple
-        self.unready: Callable[[Status], Status] = lambda found: found
+        self.with_readiness: Callable[[Status], Status] = lambda found: found
         """Adds what somebody should mend on each node."""
-        self.strangers: Callable[[], tuple[str, ...]] = tuple
+        self.link_warnings: Callable[[], tuple[str, ...]] = tuple
         """Who else speaks as this node, and who is not heard though it speaks."""
         self.fence_devices: Callable[[], tuple[FenceDeviceStatus, ...]] = tuple
         """Asked for the status."""
@@ -431,8 +431,8 @@ class Host:
     def status(self) -> Status:
         found = self.node.status(self._clock())
         guard = self._world.guard.status() if self._world is not None and self._world.guard is not None else None
-        warnings = (*self.strangers(), *found.warnings, *self.alert_faults())
-        return replace(self.unready(found), devices=self.fence_devices(), warnings=warnings, guard=guard)
+        warnings = (*self.link_warnings(), *found.warnings, *self.alert_faults())
+        return replace(self.with_readiness(found), devices=self.fence_devices(), warnings=warnings, guard=guard)
 
     def balance(self, scope: tuple[str, ...]) -> Balance | None:
         return self.node.balance(scope)

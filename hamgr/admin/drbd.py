@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from hamgr.admin.drbd_answer import Answer
-from hamgr.admin.peers import Asked, Links, Served
+from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.core.messages import DrbdOutdate, DrbdOutdated, Packet
 from hamgr.core.status import NodeStatus, Status
 from hamgr.machine.words import HEARD, OFF
@@ -54,8 +54,8 @@ class DrbdPeerHandler:
         self._node = node
         self._status = status
         self._drbdadm = drbdadm
-        self._asked: Asked[DrbdOutdated] = Asked(links)
-        self._served: Served[DrbdOutdated] = Served(links)
+        self._asked: OutgoingRequests[DrbdOutdated] = OutgoingRequests(links)
+        self._served: IncomingRequests[DrbdOutdated] = IncomingRequests(links)
 
     # -- a question that begins here ----------------------------------------------------------------------------
 

@@ -10,7 +10,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 
-from hamgr.admin.peers import Asked, Links, Served
+from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.config.model import Config, FenceDeviceConfig
 from hamgr.core.messages import FenceTrialAsked, FenceTrialTold, Packet
 from hamgr.core.status import Status
@@ -51,8 +51,8 @@ class FenceHandler:
         self._node = node
         self._status = status
         self._attempt = attempt
-        self._asked: Asked[FenceTrialTold] = Asked(links)
-        self._served: Served[FenceTrialTold] = Served(links)
+        self._asked: OutgoingRequests[FenceTrialTold] = OutgoingRequests(links)
+        self._served: IncomingRequests[FenceTrialTold] = IncomingRequests(links)
 
     # -- a test that begins here --------------------------------------------------------------------------------
 

@@ -11,7 +11,7 @@ import dataclasses
 import time
 from collections.abc import Callable, Iterable, Mapping
 
-from hamgr.admin.peers import Links
+from hamgr.admin.peer_requests import Links
 from hamgr.admin.running_node import RunningNode
 from hamgr.config.model import Config
 from hamgr.core.effects import ACKNOWLEDGED, FenceRecord, HistoryRecord

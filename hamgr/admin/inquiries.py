@@ -11,7 +11,7 @@ from dataclasses import asdict
 from google.protobuf.message import DecodeError
 
 from hamgr.admin.convert import group_to_proto
-from hamgr.admin.peers import Asked, Links, Served
+from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.core.messages import Inquiry, InquiryTold, Packet
 from hamgr.core.status import Balance, Status
 from hamgr.machine.words import HEARD
@@ -49,8 +49,8 @@ class InquiryHandler:
         self._node = node
         self._status = status
         self._balance = balance
-        self._asked: Asked[InquiryTold] = Asked(links)
-        self._served: Served[InquiryTold] = Served(links)
+        self._asked: OutgoingRequests[InquiryTold] = OutgoingRequests(links)
+        self._served: IncomingRequests[InquiryTold] = IncomingRequests(links)
 
     # -- a question that begins here ----------------------------------------------------------------------------
 

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hamgr.admin.chunks import MOST_PARTS, Chunks, Incoming, TooLong, pack
-from hamgr.admin.peers import Links
+from hamgr.admin.peer_requests import Links
 from hamgr.admin.running_node import RunningNode
 from hamgr.config.change.difference import Change, change, impossible
 from hamgr.config.change.switch_config import unwritable

@@ -20,8 +20,8 @@ def hb_takeover() -> int:
 
 
 def cl_status() -> int:
-    """`cl_status COMMAND`: see hamgr.cli.clstatus."""
-    from hamgr.cli.clstatus import main
+    """`cl_status COMMAND`: see hamgr.cli.cl_status."""
+    from hamgr.cli.cl_status import main
 
     return main(sys.argv[1:])
 

@@ -7,7 +7,7 @@ import importlib
 import os
 import sys
 
-from hamgr.cli import words
+from hamgr.cli import arguments
 from hamgr.cli.invocation import DONE, FAILED, USAGE
 from hamgr.cli.parser import parser_for
 
@@ -17,10 +17,10 @@ def main(argv: list[str] | None = None) -> int:
     given = sys.argv[1:] if argv is None else argv
     parser = parser_for(given)
     # What the lab runs on its machines may have any words.
-    if "lab" not in given and (wrong := words.fault(given)):
+    if "lab" not in given and (wrong := arguments.fault(given)):
         return _wrong(given, wrong)
     args = parser.parse_args(given)
-    if wrong := words.fault_of_names(args):
+    if wrong := arguments.fault_of_names(args):
         return _wrong(given, wrong)
     try:
         module, function = args.hamgr_command.split(":")

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from hamgr import __version__
-from hamgr.cli import words
+from hamgr.cli import arguments
 
 
 def parser_for(given: list[str]) -> argparse.ArgumentParser:
@@ -36,7 +36,9 @@ class _Commands:
     """Adds commands to a parser."""
 
     def __init__(self, parser: argparse.ArgumentParser) -> None:
-        self._all = parser.add_subparsers(dest="command", required=True, metavar="COMMAND", parser_class=words.Command)
+        self._all = parser.add_subparsers(
+            dest="command", required=True, metavar="COMMAND", parser_class=arguments.Command
+        )
 
     def __call__(self, name: str, function: str, text: str, json: bool = True) -> argparse.ArgumentParser:
         """function: "module:name" below `hamgr`. It takes the parsed arguments and returns the exit code."""
@@ -58,7 +60,7 @@ def _add_questions(command: _Commands) -> None:
     )
     links.add_argument("--watch", action="store_true", help="again each second, until Ctrl-C")
     watch = command("watch", "cli.status:watch", "print what happens, as it happens")
-    watch.add_argument("--past", type=words.number(0, 1000), default=0, metavar="N", help="N earlier events first")
+    watch.add_argument("--past", type=arguments.number(0, 1000), default=0, metavar="N", help="N earlier events first")
     watch.add_argument("--no-follow", action="store_true", help="end after the earlier events")
 
 
@@ -119,7 +121,9 @@ def _add_upkeep(command: _Commands) -> None:
     alert = command("alert", "cli.alert:alert", "`alert test [NAME]`: have hamgrd send a test by each alert")
     alert.add_argument("verb", choices=("test",))
     alert.add_argument("name", nargs="?", default="", help="only this one")
-    _resource_arguments(command("resource", "cli.kinds:kinds", "the kinds of resources; try those of a group", False))
+    _resource_arguments(
+        command("resource", "cli.resource_kinds:kinds", "the kinds of resources; try those of a group", False)
+    )
     _node_arguments(command("node", "cli.nodes:node", "add a node to the cluster while it runs, or remove one"))
 
 
@@ -141,7 +145,7 @@ def _add_setup(command: _Commands) -> None:
     join.add_argument("--identity", type=Path, metavar="FILE", help="where it is kept (/etc/hamgr/arbiter.identity)")
     join.add_argument("--write", action="store_true", help="put the arbiter into the configuration here")
     _import_arguments(
-        command("import", "cli.importing:import_directory", "turn Heartbeat's files into a hamgr.toml", json=False)
+        command("import", "cli.linuxha_import:import_directory", "turn Heartbeat's files into a hamgr.toml", json=False)
     )
     _key_arguments(command("key", "cli.keys:key", "make, list and change the cluster's keys, while the daemons run"))
     tls = command(
@@ -150,7 +154,7 @@ def _add_setup(command: _Commands) -> None:
     tls.add_argument("verb", choices=("ca", "issue"))
     tls.add_argument("directory", help="of the authority; not on a node")
     tls.add_argument("node", nargs="?", default="", help="(issue) whose certificate")
-    tls.add_argument("--days", type=words.number(1, 3650), default=730, metavar="N", help="(issue) valid for")
+    tls.add_argument("--days", type=arguments.number(1, 3650), default=730, metavar="N", help="(issue) valid for")
     disk = command(
         "disk", "cli.disk:disk", "a shared disk for heartbeats and fencing: make it, show it, take pills back"
     )
@@ -174,7 +178,7 @@ def _resource_arguments(one: argparse.ArgumentParser) -> None:
     check.set_defaults(hamgr_command="hamgr.cli.resource:check")
     describe = verbs.add_parser("describe", help="the parameters and time-outs of an OCF agent")
     describe.add_argument("agent", help="such as ocf:heartbeat:IPaddr2")
-    describe.set_defaults(hamgr_command="hamgr.cli.kinds:describe")
+    describe.set_defaults(hamgr_command="hamgr.cli.resource_kinds:describe")
     for verb in (kinds, check, describe):
         verb.add_argument("--json", action="store_true", help="print JSON")
 

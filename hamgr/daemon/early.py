@@ -14,7 +14,7 @@ from hamgr.core.messages import Packet
 from hamgr.core.node import Node
 from hamgr.daemon.failback_windows import FailbackWindows
 from hamgr.daemon.groups import Groups
-from hamgr.guard.client import Guarding, GuardSettings
+from hamgr.guard.client import GuardClient, GuardSettings
 from hamgr.guard.orders import Order
 from hamgr.health.score import Health
 from hamgr.host import Host, World
@@ -52,7 +52,7 @@ class Early:
         self.links = Transport(config, name, self.codec, self._received, host.link_changed)
         self.doubles = Doubles(name, functools.partial(host.group_told, "", Kind.SPLIT_BRAIN))
         self.links.counters = self.doubles
-        host.strangers = lambda: (*self.doubles.warnings(), *self.links.refusals.warnings())
+        host.link_warnings = lambda: (*self.doubles.warnings(), *self.links.refusals.warnings())
 
         self.health = Health(host.health_changed)
         self.pinger = Pinger(config.pings, self.health.pinged)
@@ -61,7 +61,7 @@ class Early:
             {group.name: group.failback_window for group in config.groups if group.failback_window is not None},
             host.failback_closed,
         )
-        self.guard = _guarding(config, name, self.groups, host)
+        self.guard = _guard(config, name, self.groups, host)
         self.world = World(self.links, None, None, self.groups, self.writer, guard=self.guard)
 
     def _received(self, link: str, packet: Packet) -> None:
@@ -69,7 +69,7 @@ class Early:
             self.host.received(link, packet)
 
 
-def _guarding(config: Config, node: str, groups: Groups, host: Host) -> Guarding | None:
+def _guard(config: Config, node: str, groups: Groups, host: Host) -> GuardClient | None:
     """Who ends what runs here if this daemon can't; None when nobody shall, and no watchdog is to be fed."""
     watchdog = config.watchdogs.get(node)
     ends = config.self_fence is not SelfFence.NONE
@@ -92,4 +92,4 @@ def _guarding(config: Config, node: str, groups: Groups, host: Host) -> Guarding
         names = [group.name for group in reversed(config.groups)] if ends else []
         return [order for name in names for order in groups[name].emergency()]
 
-    return Guarding(settings, orders, host.guard_changed)
+    return GuardClient(settings, orders, host.guard_changed)

@@ -92,7 +92,7 @@ class Late:
         self.alerts = Alerts(config, name, lambda: node.election.following, warn)
         host.alert_faults = self.alerts.faults
         self.readiness = Readiness(config, node, self.devices.status, links, writer, early.codec, tell)
-        host.unready = self.readiness.added
+        host.with_readiness = self.readiness.added
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,
             self.inquiries,

@@ -57,7 +57,7 @@ class GuardSettings:
         return [self.device, *times, "1" if self.ioctls else "0", self.trigger]
 
 
-class Guarding:
+class GuardClient:
     """orders: asked for once, when there is to be a guard. changed: called with why there is none, and with "" when
     there is one (again)."""
 

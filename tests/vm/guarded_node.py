@@ -10,8 +10,8 @@ import asyncio
 import sys
 from pathlib import Path
 
-from hamgr.guard import client as guarding
-from hamgr.guard.client import Guarding, GuardSettings
+from hamgr.guard import client
+from hamgr.guard.client import GuardClient, GuardSettings
 from hamgr.guard.orders import address
 
 SOCKET = Path("/run/guard")
@@ -21,7 +21,7 @@ FEED_EVERY = 0.5
 """Seconds; each is good for LEASE."""
 
 # An emulated machine on a busy one may stand still for some seconds, which is nothing to be shown here.
-guarding.START_WAIT, guarding.SILENCE = 120.0, 5.0
+client.START_WAIT, client.SILENCE = 120.0, 5.0
 
 
 async def main() -> None:
@@ -31,7 +31,7 @@ async def main() -> None:
     def changed(reason: str) -> None:
         print(reason or f"guard {ours.pid}", flush=True)
 
-    ours = Guarding(settings, lambda: [address(VIP)], changed)
+    ours = GuardClient(settings, lambda: [address(VIP)], changed)
     await ours.start()
     loop = asyncio.get_running_loop()
     while not END.exists():

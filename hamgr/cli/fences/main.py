@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr import __version__
-from hamgr.cli import words
+from hamgr.cli import arguments
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ AT_ONCE = 4
 
 
 def main(argv: list[str] | None = None) -> int:
-    if wrong := words.fault(sys.argv[1:] if argv is None else argv):
+    if wrong := arguments.fault(sys.argv[1:] if argv is None else argv):
         print(f"fence-test: {wrong}", file=sys.stderr)
         return USAGE
     args = _parser().parse_args(argv)

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.cli import clstatus
-from hamgr.cli.clstatus import Cluster
+from hamgr.cli import cl_status
+from hamgr.cli.cl_status import Cluster
 from hamgr.core.cluster import GroupState
 from hamgr.core.status import ArbiterStatus, GroupStatus, LinkStatus, NodeStatus, Status
 
@@ -32,7 +32,7 @@ CLUSTER = Cluster(
 
 @pytest.fixture(autouse=True)
 def _running(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(clstatus, "_ask", lambda quiet: CLUSTER)
+    monkeypatch.setattr(cl_status, "_ask", lambda quiet: CLUSTER)
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def _running(monkeypatch: pytest.MonkeyPatch) -> None:
 )
 def test_what_it_says_and_how_it_ends(capsys: pytest.CaptureFixture[str], words: str, code: int, said: str) -> None:
     try:
-        ended = clstatus.main(words.split())
+        ended = cl_status.main(words.split())
     except SystemExit as leaving:
         ended = int(leaving.code or 0)
     told = capsys.readouterr()
@@ -82,7 +82,7 @@ def test_what_it_says_and_how_it_ends(capsys: pytest.CaptureFixture[str], words:
 
 
 def test_more_about_the_nodes(capsys: pytest.CaptureFixture[str]) -> None:
-    assert clstatus.main(["hbstatus", "-v"]) == 0
+    assert cl_status.main(["hbstatus", "-v"]) == 0
     said = capsys.readouterr().out
     assert "Heartbeat is running on this machine.\nversion:\thamgr " in said
     assert "b\tactive\t(nodetype: normal)\n\teth1\tup\n\tttyS0\tdead\n\n" in said
@@ -109,7 +109,7 @@ def test_parameters_are_as_they_are_written_or_as_they_come_out(tmp_path: Path, 
     (tmp_path / "haresources").write_text("")
     (tmp_path / "authkeys").write_text("auth 1\n1 sha1 x\n")
     (tmp_path / "authkeys").chmod(0o600)
-    assert clstatus.parameter(tmp_path, name) == value
+    assert cl_status.parameter(tmp_path, name) == value
 
 
 @pytest.mark.parametrize(

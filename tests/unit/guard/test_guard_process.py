@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.guard import orders
-from hamgr.guard.client import Guarding, GuardSettings
+from hamgr.guard.client import GuardClient, GuardSettings
 from hamgr.resources.start_marks import machine_life
 
 DEADLINE = 10.0
@@ -51,13 +51,13 @@ def gone(pid: int) -> bool:
 
 
 @pytest.fixture
-async def guards(tmp_path: Path) -> AsyncIterator[Callable[..., Guarding]]:
+async def guards(tmp_path: Path) -> AsyncIterator[Callable[..., GuardClient]]:
     """`guards(orders, trigger=...)`: hamgrd's side of one; whatever guard is left is killed."""
-    made: list[Guarding] = []
+    made: list[GuardClient] = []
 
-    def make(*given: orders.Order, told: Callable[[str], None] | None = None, **settings: object) -> Guarding:
+    def make(*given: orders.Order, told: Callable[[str], None] | None = None, **settings: object) -> GuardClient:
         found = GuardSettings(tmp_path / "admin.sock.guard", **settings)  # type: ignore[arg-type]
-        made.append(Guarding(found, lambda: given, told or Told()))
+        made.append(GuardClient(found, lambda: given, told or Told()))
         return made[-1]
 
     yield make

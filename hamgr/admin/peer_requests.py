@@ -16,7 +16,7 @@ class Links(Protocol):
     def send(self, to: str, to_incarnation: int, body: Body, number: int = 0) -> None: ...
 
 
-class Asked(Generic[Told]):
+class OutgoingRequests(Generic[Told]):
     """Questions that this node asks others: each is put to one life of a node, and its answer is waited for."""
 
     def __init__(self, links: Links) -> None:
@@ -48,7 +48,7 @@ class Asked(Generic[Told]):
             waiting.set_result(answer)
 
 
-class Served(Generic[Told]):
+class IncomingRequests(Generic[Told]):
     """Work that other nodes ask this one for: it is done once, and answered. Of each sender the newest
     question counts; one that is repeated when it is done is given the same answer once more."""
 
