@@ -27,7 +27,7 @@ from hamgr.core.effects import (
 )
 from hamgr.core.messages import PastFence
 from hamgr.resources.resource import Surroundings
-from hamgr.resources.start_marks import Mark
+from hamgr.resources.start_marks import StartMark
 from hamgr.state.store import StateStore, StoreError, initialise
 from hamgr.state.writer import Writer
 
@@ -227,7 +227,7 @@ def test_whoever_comes_first_makes_a_directory_that_only_its_owner_reads(tmp_pat
     directory = tmp_path / "hamgr"
     before = os.umask(umask)
     try:
-        Mark(Surroundings("office", "a", ("a",), "web", directory), "site").write("started")
+        StartMark(Surroundings("office", "a", ("a",), "web", directory), "site").write("started")
         initialise(directory, "office", "a")
         store = StateStore(directory, "office", "a")
         store.write(VoteRecord(4, "a"))

@@ -12,7 +12,7 @@ from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
 from hamgr.guard import ending
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.resources.ocf import calls as ocf_calls
+from hamgr.resources.ocf import calls
 from hamgr.resources.ocf.promotable import Promotable
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
@@ -111,7 +111,7 @@ class Machine:
 @pytest.fixture
 def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     (tmp_path / "run").mkdir()
-    monkeypatch.setattr(ocf_calls, "RUN_DIRECTORY", tmp_path / "run")
+    monkeypatch.setattr(calls, "RUN_DIRECTORY", tmp_path / "run")
     return Machine(tmp_path)
 
 
