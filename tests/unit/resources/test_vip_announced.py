@@ -69,7 +69,11 @@ def test_clients_come_back_when_a_stranger_gives_up(net: Net, address: str) -> N
     plain = address.split("/")[0]
     nodad = " nodad" if ":" in address else ""
     taken, given = (f"ip -n {net.ns('b')} address {verb} {address} dev eth0" for verb in ("add", "delete"))
-    quick = {"keeper.ASK_INTERVAL": 0.1, "conflict.QUIET_TIME": 0.35, "conflict.DEFEND_INTERVAL": 1000}
+    quick = {
+        "address.upkeep.ASK_INTERVAL": 0.1,
+        "address.conflict.QUIET_TIME": 0.35,
+        "address.conflict.DEFEND_INTERVAL": 1000,
+    }
     words = ["start", taken + nodad, "news", given, believes(net, plain, net.mac("b")), "news"]
     said = net.vip("a", address, *words, learns(net, plain, net.mac("a")), constants=quick, **ONCE)
     assert said[5].endswith("the conflict is over")
@@ -106,7 +110,7 @@ def test_what_the_kernel_still_looks_for_is_announced_after_that(net: Net) -> No
         try:
             assert process.stdout is not None
             assert process.stdout.readline() == "ready\n"
-            unasked = {"probe": 0, "constants": {"keeper.ASK_INTERVAL": 1000}}
+            unasked = {"probe": 0, "constants": {"address.upkeep.ASK_INTERVAL": 1000}}
             assert net.vip("a", f"{VIP6}/64", "start", nodad=False, **unasked, **ONCE) == ["done"]
             assert process.stdout.read().split() == ["135", "136"]
         finally:

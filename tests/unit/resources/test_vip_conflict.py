@@ -18,8 +18,12 @@ def net() -> Iterator[Net]:
 
 
 BOTH = pytest.mark.parametrize("address", ["192.0.2.100/24", "2001:db8::100/64"])
-QUICK = {"keeper.ASK_INTERVAL": 0.1, "conflict.QUIET_TIME": 0.35, "conflict.REMIND_INTERVAL": 0.5}
-SILENT = {"keeper.ASK_INTERVAL": 1000.0}
+QUICK = {
+    "address.upkeep.ASK_INTERVAL": 0.1,
+    "address.conflict.QUIET_TIME": 0.35,
+    "address.conflict.REMIND_INTERVAL": 0.5,
+}
+SILENT = {"address.upkeep.ASK_INTERVAL": 1000.0}
 
 ANNOUNCE = """
 import ipaddress, socket, sys
@@ -142,7 +146,7 @@ def test_the_address_is_defended_so_that_clients_come_back(net: Net, address: st
         f"output {net.mac('a')} ip -n {net.ns('b')} neighbour show {plain(address)}",
         announcements=1,
         # The other speaks twice over ARP, and the last word counts.
-        constants=SILENT | {"conflict.DEFEND_INTERVAL": 0},
+        constants=SILENT | {"address.conflict.DEFEND_INTERVAL": 0},
     )
     assert said[3].startswith("address-conflict: ")
 

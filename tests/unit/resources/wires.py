@@ -45,7 +45,7 @@ def build(kind, options, surroundings):
 async def main():
     given = json.loads(sys.argv[2])
     for place, value in given.pop("constants", {}).items():
-        module, name = place.split(".")
+        module, name = place.rsplit(".", 1)
         setattr(importlib.import_module("hamgr.resources." + module), name, value)
     happened, news, may_mend = [], asyncio.Event(), given.pop("may_mend", True)
 
