@@ -3,16 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from xml.sax.saxutils import escape, quoteattr
 
 from fence_agents.options import Action, Option, OptionKind
 
 
+def _escaped(text: str) -> str:
+    """xml.sax.saxutils would do, but it imports urllib and ssl: 5 MB in the fence worker of every node."""
+    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+
+
+def _quoted(text: str) -> str:
+    return '"' + _escaped(text).replace('"', "&quot;").replace("\n", "&#10;") + '"'
+
+
 def _parameter(option: Option) -> list[str]:
-    obsoletes = f" obsoletes={quoteattr(', '.join(option.aliases))}" if option.aliases else ""
-    lines = _described(option, f'{quoteattr(option.name)} unique="0" required="{int(option.required)}"{obsoletes}')
+    obsoletes = f" obsoletes={_quoted(', '.join(option.aliases))}" if option.aliases else ""
+    lines = _described(option, f'{_quoted(option.name)} unique="0" required="{int(option.required)}"{obsoletes}')
     for alias in option.aliases:
-        lines += _described(option, f'{quoteattr(alias)} unique="0" required="0" deprecated="1"')
+        lines += _described(option, f'{_quoted(alias)} unique="0" required="0" deprecated="1"')
     return lines
 
 
@@ -24,15 +32,15 @@ def _described(option: Option, attributes: str) -> list[str]:
         flag if not flag.startswith("--") or option.kind is OptionKind.BOOLEAN else f"{flag}=[{option.name}]"
         for flag in option.flags
     )
-    lines.append(f"\t\t<getopt mixed={quoteattr(mixed)} />")
-    default = "" if option.default is None else f" default={quoteattr(option.default)}"
+    lines.append(f"\t\t<getopt mixed={_quoted(mixed)} />")
+    default = "" if option.default is None else f" default={_quoted(option.default)}"
     if option.choices:
         lines.append(f'\t\t<content type="{option.kind.value}"{default}>')
-        lines += [f"\t\t\t<option value={quoteattr(choice)} />" for choice in option.choices]
+        lines += [f"\t\t\t<option value={_quoted(choice)} />" for choice in option.choices]
         lines.append("\t\t</content>")
     else:
         lines.append(f'\t\t<content type="{option.kind.value}"{default} />')
-    lines += [f'\t\t<shortdesc lang="en">{escape(option.shortdesc)}</shortdesc>', "\t</parameter>"]
+    lines += [f'\t\t<shortdesc lang="en">{_escaped(option.shortdesc)}</shortdesc>', "\t</parameter>"]
     return lines
 
 
@@ -42,8 +50,8 @@ def metadata_xml(
     """The answer to `-o metadata`. lets_in: `on` is called by the machine that it is for, before that one is used."""
     lines = [
         '<?xml version="1.0" ?>',
-        f"<resource-agent name={quoteattr(name)} shortdesc={quoteattr(shortdesc)}>",
-        f"<longdesc>{escape(longdesc)}</longdesc>",
+        f"<resource-agent name={_quoted(name)} shortdesc={_quoted(shortdesc)}>",
+        f"<longdesc>{_escaped(longdesc)}</longdesc>",
         "<vendor-url></vendor-url>",
         "<parameters>",
     ]

@@ -41,7 +41,7 @@ class AgentCalls:
     def __init__(self, config: Config, node: str) -> None:
         self._config = config
         self._node = node
-        self.worker = WarmWorker()
+        self.worker = WarmWorker({Path(device.agent).name for device in config.fence_devices})
         self.known: dict[str, Metadata] = {}
         self._hung: dict[str, list[asyncio.Future[Any]]] = {}
         self._paths: dict[str, Path] = {}

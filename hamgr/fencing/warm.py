@@ -8,6 +8,7 @@ import logging
 import socket
 import sys
 import time
+from collections.abc import Collection
 from typing import Any
 
 from hamgr.fencing.process import AgentExit
@@ -30,7 +31,9 @@ class WorkerLost(Exception):
 class WarmWorker:
     """One worker process. `agents` are the names it can run now; none while it is not there."""
 
-    def __init__(self) -> None:
+    def __init__(self, wanted: Collection[str]) -> None:
+        """wanted: the agents that the configuration uses. Each one that is kept warm costs memory."""
+        self._wanted = sorted(wanted)
         self.agents: frozenset[str] = frozenset()
         self._process: asyncio.subprocess.Process | None = None
         self._writer: asyncio.StreamWriter | None = None
@@ -100,6 +103,7 @@ class WarmWorker:
                 "-m",
                 "hamgr.fencing.worker",
                 str(its.fileno()),
+                ",".join(self._wanted),
                 stdin=asyncio.subprocess.DEVNULL,
                 pass_fds=[its.fileno()],
                 start_new_session=True,

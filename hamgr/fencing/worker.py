@@ -1,6 +1,8 @@
 """The warm worker's own program: forks a child with the agent already imported for each call it is asked for.
 
-Talks over a Unix socket, its fd in argv: frames of a 4-byte length and a JSON object. In: id, agent, stdin,
+`python -m hamgr.fencing.worker FD [AGENT,...]`: it imports only the agents that are named; without a list, all.
+
+Talks over the Unix socket FD: frames of a 4-byte length and a JSON object. In: id, agent, stdin,
 timeout; or cancel. Out: agents (once, when ready); then id, code (null: killed at the time-out), stdout, stderr; or
 id, not_asked (why no process could be made).
 It ends, with all agents, at the end of the socket: that is, with the daemon.
@@ -11,7 +13,7 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import gc
-import importlib.metadata
+import importlib
 import json
 import os
 import selectors
@@ -21,7 +23,7 @@ import struct
 import sys
 import time
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -30,7 +32,12 @@ GENTLY = 0.5
 """Seconds between SIGTERM and SIGKILL of an agent that had its time."""
 LENGTH = struct.Struct("!I")
 _PR_SET_PDEATHSIG = 1
-_AGENT_PREFIX = "fence_hamgr_"
+
+MODULES = {
+    f"fence_hamgr_{name}": f"fence_agents.{name}"
+    for name in ("disk", "ipmi", "manual", "null", "scsi", "ssh", "stonith")
+}
+"""As the scripts in pyproject.toml. To ask importlib.metadata for them would cost 2 MB for good."""
 
 
 def frame(message: dict[str, Any]) -> bytes:
@@ -49,10 +56,9 @@ class _Call:
     killed: bool = field(default=False)
 
 
-def our_agents() -> dict[str, Callable[[], int]]:
-    """The console scripts of this distribution that are fence agents, imported."""
-    scripts = importlib.metadata.distribution("hamgr").entry_points.select(group="console_scripts")
-    return {script.name: script.load() for script in scripts if script.name.startswith(_AGENT_PREFIX)}
+def our_agents(names: Iterable[str]) -> dict[str, Callable[[], int]]:
+    """Those of them that come with hamgr, imported."""
+    return {name: importlib.import_module(MODULES[name]).main for name in names if name in MODULES}
 
 
 class Worker:
@@ -225,7 +231,7 @@ def main() -> int:
     # The daemon ends it, by closing the socket; a Ctrl-C at the terminal must not end a fence half-way.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     daemon = socket.socket(fileno=int(sys.argv[1]))
-    agents = our_agents()
+    agents = our_agents(sys.argv[2].split(",") if sys.argv[2:] else MODULES)
     gc.collect()
     gc.freeze()
     with contextlib.suppress(ConnectionError):
