@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import os
 import shutil
 import socket
@@ -16,6 +15,7 @@ from hamgr.config.kinds import Fact, Kinds
 from hamgr.config.model import AlertConfig, Config, ResourceConfig, SelfFence
 from hamgr.config.problems import ConfigWarning, Problem, describe
 from hamgr.config.toml import known_node
+from hamgr.machine.first_look import has_address
 
 ARBITER_CONNECT = 1.0
 """Seconds within which an arbiter must take a connection."""
@@ -169,17 +169,6 @@ def _alert_faults(alert: AlertConfig) -> Iterator[tuple[str, str]]:
             continue
         if key != "ca_file" and mode & 0o077:
             yield table + key, f"{file} has mode {mode:04o} and others can read it; it must be 0600"
-
-
-def has_address(address: str) -> bool:
-    """Whether this machine has it: only an assigned address can be bound (ip(7): EADDRNOTAVAIL)."""
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    try:
-        with socket.socket(family, socket.SOCK_DGRAM) as probe:
-            probe.bind(socket.getaddrinfo(address.encode(), 0, family, socket.SOCK_DGRAM)[0][4])
-    except OSError as error:
-        return error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.ENODEV)
-    return True
 
 
 def _key_file(config: Config) -> Iterator[tuple[str, str, str]]:

@@ -6,7 +6,6 @@ even imported. `early.py` and `late.py` build the parts; `parts.py` has the orde
 
 from __future__ import annotations
 
-import asyncio
 import gc
 import logging
 from typing import TYPE_CHECKING
@@ -18,8 +17,9 @@ from hamgr.daemon.early import Early
 from hamgr.daemon.parts import Part, Parts, Stage
 from hamgr.daemon.signals import end_on_signals, reload_on_hangup
 from hamgr.links.link import LinkError
+from hamgr.machine.loading import load_beside
 from hamgr.machine.spare import spare
-from hamgr.machine.start_priority import calm, hurry
+from hamgr.machine.start_priority import calm
 from hamgr.resources.systemd.tidy import tidy
 
 if TYPE_CHECKING:
@@ -61,6 +61,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(lambda: late.alerts.start(early.host.events), late.alerts.close, Stage.OPERATORS),
         Part(late.arbiter.start, late.arbiter.close, Stage.STANDING) if late.arbiter else None,
         Part(late.admin.start, late.admin.close, Stage.OPERATORS),
+        Part(early.links.follow_interfaces),  # loads pyroute2, which the routes need too
         Part(late.routes.start, late.routes.close, Stage.CHORES),
         Part(late.checks.start, late.checks.close, Stage.STANDING) if late.checks else None,
         Part(late.renewal.start, late.renewal.close, Stage.STANDING) if late.renewal else None,
@@ -94,8 +95,10 @@ async def run(config: Config, node: str) -> int:
     host, parts = early.host, Parts()
     try:
         await parts.start(early_parts(early))
-        build_late = await asyncio.to_thread(_import_late)  # heartbeats go on meanwhile
-        late = build_late(early)
+        await load_beside("hamgr.daemon.late")  # heartbeats go on meanwhile
+        from hamgr.daemon.late import Late
+
+        late = Late(early)
         try:
             await parts.start(late_parts(early, late))
         except (LinkError, AdminError):
@@ -110,16 +113,6 @@ async def run(config: Config, node: str) -> int:
         return RESTART if host.restarts else 0
     finally:
         await parts.close()
-
-
-def _import_late() -> type[Late]:
-    # A thread that has the interpreter and is not scheduled would hold the heartbeats up.
-    hurry()
-    try:
-        from hamgr.daemon.late import Late
-    finally:
-        calm()
-    return Late
 
 
 def _freeze_objects() -> None:

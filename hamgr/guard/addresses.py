@@ -3,8 +3,8 @@
 With a primary IPv4 address the kernel removes the secondary ones of its network, unless promote_secondaries is set
 (ip-sysctl). The machine's own is a secondary one after it was renewed while a group's was there.
 
-The requests of `hamgr.machine.netlink` once more, without what that module imports: the guard is a third smaller for
-it.
+These few requests are written by hand. The guard is locked in memory and must act when the machine has none left;
+pyroute2 would make it three times as large. hamgrd removes its addresses with `take` too, so that there is one way.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from typing import Protocol, TypeAlias
 from hamgr.config.model import LinkConfig, TlsConfig
 from hamgr.links.codec import RejectReason
 from hamgr.links.envelope import Keyring
-from hamgr.machine.interfaces import Interfaces
+from hamgr.machine.network import Interfaces
 
 
 class LinkError(Exception):

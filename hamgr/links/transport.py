@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,7 +14,13 @@ from hamgr.links.counters import Counters
 from hamgr.links.link import LINK_KINDS, SLOW, Link, Local
 from hamgr.links.quality import Quality
 from hamgr.links.refusals import Refusals
-from hamgr.machine.interfaces import InterfaceMonitor, Interfaces
+from hamgr.machine import first_look
+from hamgr.machine.addresses import Kernel
+from hamgr.machine.loading import NETLINK, load_beside
+from hamgr.machine.network import Interfaces
+
+LOOK_INTERVAL = 0.02
+"""Seconds between two looks at interfaces that go on changing, as when hundreds of addresses are added."""
 
 Deliver = Callable[[str, Packet], None]
 LinkChange = Callable[[str, bool, str], None]
@@ -50,7 +57,10 @@ class Transport:
             (peer, name): Quality() for name, state in self.states.items() for peer in state.config.peers(node)
         }
         """(peer, link) -> how well it works."""
-        self._monitor = InterfaceMonitor(self._interfaces_changed)
+        self._interfaces: Interfaces = {}
+        self._kernel: Kernel | None = None
+        self._next_look: asyncio.TimerHandle | None = None
+        self._looked_at = float("-inf")
         self._reach = {
             peer: [name for name, state in self.states.items() if peer in state.config.nodes]
             for peer in config.spec.names
@@ -60,11 +70,12 @@ class Transport:
         """Open all links, or none: raises LinkError for the first that can't be."""
         await self.open_first()
         await self.open_rest()
+        await self.follow_interfaces()
 
     async def open_first(self) -> None:
         """Open those that are quickly there; all of them if none is. Raises LinkError."""
         try:
-            await self._monitor.start()
+            self._show(first_look.interfaces())
             for link in self._links.values():
                 await link.open()
         except BaseException:
@@ -74,9 +85,10 @@ class Transport:
     async def open_rest(self) -> None:
         """Open the others. Raises LinkError."""
         try:
+            self._show(first_look.interfaces())  # nobody has followed them since the last look
             for name in [name for name in self.states if name not in self._links]:
                 link = self._links[name] = self._make(name)
-                link.interfaces_changed(self._monitor.interfaces)
+                link.interfaces_changed(self._interfaces)
                 await link.open()
         except BaseException:
             await self.close()
@@ -152,11 +164,39 @@ class Transport:
         """Everybody on a shared medium hears what is meant for others."""
         return self.states[link].config.kind in ("broadcast", "multicast")
 
-    def _interfaces_changed(self, interfaces: Interfaces) -> None:
+    # -- what the kernel tells ----------------------------------------------------------------------------------
+
+    async def follow_interfaces(self) -> None:
+        """Tell the links of every change of an interface from now on. This loads pyroute2. Raises OSError."""
+        await load_beside(NETLINK)
+        self._kernel = kernel = Kernel.join()
+        await kernel.filled()
+        kernel.watch_any(self._look_soon)
+        self._look()
+
+    def _look_soon(self) -> None:
+        if self._next_look is None:
+            loop = asyncio.get_running_loop()
+            self._next_look = loop.call_at(max(self._looked_at + LOOK_INTERVAL, loop.time()), self._look)
+
+    def _look(self) -> None:
+        assert self._kernel is not None
+        self._next_look, self._looked_at = None, asyncio.get_running_loop().time()
+        self._show(self._kernel.interfaces())
+
+    def _show(self, interfaces: Interfaces) -> None:
+        if interfaces == self._interfaces:
+            return
+        self._interfaces = interfaces
         for link in self._links.values():
             link.interfaces_changed(interfaces)
 
     async def close(self) -> None:
-        await self._monitor.close()
+        if self._next_look is not None:
+            self._next_look.cancel()
+        if self._kernel is not None:
+            self._kernel.unwatch_any(self._look_soon)
+            self._kernel.leave()
+            self._kernel = None
         for link in self._links.values():
             await link.close()

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import errno
 import socket
 
 from hamgr.config.model import LinkConfig
-from hamgr.links.datagram import NOT_YET, DatagramLink, Destination, NotYet, Place, new_socket
+from hamgr.links.datagram import DatagramLink, Destination, NotYet, Place, new_socket
 from hamgr.links.link import Listener, Local
-from hamgr.machine.interfaces import Interfaces
+from hamgr.machine.first_look import has_address
+from hamgr.machine.network import Interfaces
 
 
 class Unicast:
@@ -35,19 +35,10 @@ class Unicast:
             interface = next((one for one in interfaces.values() if plain in one.addresses), None)
             found = interface is not None
         # An address may be ours without being listed: all of 127/8 is, and what a local route names.
-        if not found and not self._assigned():
+        if not found and not has_address(self._address):
             on = f" on {self._interface}" if self._interface else ""
             raise NotYet(f"waits for address {self._address}{on}")
         return Place(interface, self._address)
-
-    def _assigned(self) -> bool:
-        """Only an assigned address can be bound (ip(7): EADDRNOTAVAIL)."""
-        with socket.socket(self._family, socket.SOCK_DGRAM) as probe:
-            try:
-                probe.bind(_resolve(self._address, 0, self._family))
-            except OSError as error:
-                return error.errno not in {*NOT_YET, errno.EAFNOSUPPORT}
-        return True
 
     def bind(self, place: Place) -> socket.socket:
         bound = new_socket(self._name, self._family, self._interface)

@@ -10,8 +10,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from hamgr.config.local import has_address
 from hamgr.config.model import DEFAULT_LINK_PORT
+from hamgr.machine.first_look import has_address
 
 HOSTS = Path("/etc/hosts")
 _ANY_PORT = 9

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from hamgr.machine.addresses import Card, IPAddress, Kernel
+from hamgr.machine.addresses import Kernel
+from hamgr.machine.network import Card, IPAddress
 from hamgr.resources.address.neighbours import Neighbours
 
 log = logging.getLogger(__name__)

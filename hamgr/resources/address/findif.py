@@ -8,7 +8,7 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable
 
-from hamgr.machine.addresses import Card, Held, IPAddress, IPInterface
+from hamgr.machine.network import Card, Held, IPAddress, IPInterface
 from hamgr.resources.resource import ResourceError
 
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TypeAlias
 
-from hamgr.machine.addresses import Card, IPAddress
+from hamgr.machine.network import Card, IPAddress
 from hamgr.machine.per_loop import Shared
 from hamgr.resources.address.packets import (
     ETHERTYPE_ARP,
@@ -54,6 +54,8 @@ class Neighbours(Shared):
         """Raises OSError, without CAP_NET_RAW for example."""
         self._loop = asyncio.get_running_loop()
         self._listeners: dict[IPAddress, list[Heard]] = {}
+        self._accepting: dict[IPAddress, bytes] = {}
+        """Each IPv4 address's part of the filter, which is put together anew whenever one comes or goes."""
         self._stale = False
         kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
         self._packets = socket.socket(socket.AF_PACKET, kind, socket.htons(ETHERTYPE_ARP))
@@ -96,6 +98,8 @@ class Neighbours(Shared):
 
     def listen(self, address: IPAddress, heard: Heard) -> None:
         self._listeners.setdefault(address, []).append(heard)
+        if address.version == 4:
+            self._accepting[address] = _accept(int(address))
         self._refilter()
 
     def unlisten(self, address: IPAddress, heard: Heard) -> None:
@@ -104,6 +108,7 @@ class Neighbours(Shared):
             listeners.remove(heard)
             if not listeners:
                 del self._listeners[address]
+                self._accepting.pop(address, None)
             self._refilter()
 
     def _refilter(self) -> None:
@@ -117,8 +122,7 @@ class Neighbours(Shared):
         self._stale = False
         if self._packets.fileno() < 0:
             return
-        addresses = [address for address in self._listeners if address.version == 4]
-        program = _every_arp() if len(addresses) > MOST_FILTERED else _arp_from(map(int, addresses))
+        program = _every_arp() if len(self._accepting) > MOST_FILTERED else _arp_from(self._accepting.values())
         memory = ctypes.create_string_buffer(program, len(program))
         loaded = struct.pack("HL", len(program) // _INSTRUCTION.size, ctypes.addressof(memory))
         self._packets.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, loaded)
@@ -189,18 +193,20 @@ def _speaks_ipv6() -> bool:
     return True
 
 
-def _arp_from(senders: Iterable[int]) -> bytes:
-    """A filter (socket(7), SO_ATTACH_FILTER): ARP that comes in, and whose sender has one of these addresses."""
+def _accept(sender: int) -> bytes:
+    return _INSTRUCTION.pack(_EQUAL, 0, 1, sender) + _INSTRUCTION.pack(_RETURN, 0, 0, 0xFFFF)
+
+
+def _arp_from(senders: Iterable[bytes]) -> bytes:
+    """A filter (socket(7), SO_ATTACH_FILTER): ARP that comes in, and whose sender one of these `_accept`s."""
     program = [
         _INSTRUCTION.pack(_LOAD_BYTE, 0, 0, _PACKET_TYPE),
         _INSTRUCTION.pack(_EQUAL, 0, 1, _PACKET_OUTGOING),
         _INSTRUCTION.pack(_RETURN, 0, 0, 0),
         _INSTRUCTION.pack(_LOAD_WORD, 0, 0, _NETWORK_HEADER + _SENDER),
+        *senders,
+        _INSTRUCTION.pack(_RETURN, 0, 0, 0),
     ]
-    for sender in senders:
-        program.append(_INSTRUCTION.pack(_EQUAL, 0, 1, sender))
-        program.append(_INSTRUCTION.pack(_RETURN, 0, 0, 0xFFFF))
-    program.append(_INSTRUCTION.pack(_RETURN, 0, 0, 0))
     return b"".join(program)
 
 

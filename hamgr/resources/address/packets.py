@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import struct
 
-from hamgr.machine.addresses import IPAddress
+from hamgr.machine.network import IPAddress
 
 ETHERTYPE_ARP, ETHERTYPE_IPV6 = 0x0806, 0x86DD
 BROADCAST = b"\xff" * 6

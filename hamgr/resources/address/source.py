@@ -11,8 +11,8 @@ from __future__ import annotations
 import dataclasses
 import errno
 
-from hamgr.machine.addresses import IPAddress
-from hamgr.machine.routes import COPY, Route, Routes
+from hamgr.machine.network import COPY, IPAddress, Route
+from hamgr.machine.routes import Routes
 
 
 class SourceRoutes:
@@ -44,10 +44,8 @@ class SourceRoutes:
             self._remove(copy)
 
     def _wanted(self, index: int) -> list[Route]:
-        table = self._routes.table(self._address.version)
-        others = {route.key for route in table if route.protocol != COPY}
         best: dict[object, Route] = {}
-        for route in table:
+        for route in self._routes.covering(self._address):
             if route.protocol != COPY and self._concerned(route):
                 found = best.setdefault(route.to, route)
                 if route.metric < found.metric:
@@ -59,19 +57,18 @@ class SourceRoutes:
             for half in route.to.subnets()
         ]
         # Somebody's own route to a half (a VPN's, say) goes before the whole as well, and shall.
-        return [half for half in halves if half.key not in others]
+        return [half for half in halves if not self._is_taken(half)]
+
+    def _is_taken(self, half: Route) -> bool:
+        return any(route.key == half.key and route.protocol != COPY for route in self._routes.to(half.to))
 
     def _concerned(self, route: Route) -> bool:
         length = route.to.prefixlen
-        near = route.via is None and 0 < length < self._address.max_prefixlen and self._address in route.to
+        near = route.via is None and 0 < length < self._address.max_prefixlen
         return length == 0 or near
 
     def _copies(self) -> list[Route]:
-        return [
-            route
-            for route in self._routes.table(self._address.version)
-            if route.protocol == COPY and route.source in (self._address, None)
-        ]
+        return [route for route in self._routes.copies(self._address.version) if route.source in (self._address, None)]
 
     def _remove(self, copy: Route) -> None:
         try:

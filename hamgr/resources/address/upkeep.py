@@ -9,7 +9,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hamgr.core.effects import Kind
-from hamgr.machine.addresses import IFA_F_TENTATIVE, Card, Extra, Held, IPInterface, Kernel
+from hamgr.machine.addresses import Kernel
+from hamgr.machine.network import IFA_F_TENTATIVE, Card, Extra, Held, IPInterface
 from hamgr.resources.address.conflict import Conflicts
 from hamgr.resources.address.neighbours import Neighbours
 from hamgr.resources.repair_limit import Mends

@@ -11,16 +11,9 @@ from collections.abc import Callable
 from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
 from hamgr.guard import orders
-from hamgr.machine.addresses import (
-    IFA_F_DADFAILED,
-    IFA_F_NODAD,
-    IFA_F_TENTATIVE,
-    Card,
-    Extra,
-    Held,
-    IPInterface,
-    Kernel,
-)
+from hamgr.machine.addresses import Kernel
+from hamgr.machine.loading import NETLINK, load_beside
+from hamgr.machine.network import IFA_F_DADFAILED, IFA_F_NODAD, IFA_F_TENTATIVE, Card, Extra, Held, IPInterface
 from hamgr.machine.routes import Routes
 from hamgr.machine.spawn import our_turn
 from hamgr.resources.address.conflict_probe import who_answers
@@ -80,13 +73,20 @@ class Vip:
 
     async def prepare(self) -> None:
         try:
-            self._open()
+            await self._ready()
         except ResourceError as error:
             log.warning("vip %s: %s; tried again at the start", self._address, error)
             return
         self._changed()
         # It may be here from before; other groups' addresses would be taken for the machine's own now.
         asyncio.get_running_loop().call_later(ALL_PREPARED, self._give_precedence)
+
+    async def _ready(self) -> tuple[Kernel, Keeper]:
+        """It waits only while the daemon starts."""
+        await load_beside(NETLINK)
+        kernel, keeper = self._open()
+        await kernel.filled()
+        return kernel, keeper
 
     def _open(self) -> tuple[Kernel, Keeper]:
         if self._kernel is None or self._keeper is None:
@@ -118,7 +118,7 @@ class Vip:
     # -- operations ---------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        kernel, keeper = self._open()
+        kernel, keeper = await self._ready()
         card, address = self._place()
         if not self._on(card):
             await self._make_sure(kernel, card)
@@ -197,7 +197,7 @@ class Vip:
             kernel.unwatch(self._address, moved.set)
 
     async def stop(self) -> None:
-        kernel, keeper = self._open()
+        kernel, keeper = await self._ready()
         keeper.end()
         # As it is held, not as it was added: under another prefix, or on another interface, it would go on being
         # answered.
@@ -223,7 +223,7 @@ class Vip:
                 self._surroundings.tell(Kind.WARNING, f"{held.address} left {where}: {other}; {advice}")
 
     async def status(self) -> ResourceStatus:
-        kernel, keeper = self._open()
+        kernel, keeper = await self._ready()
         self._routed()
         held = kernel.held(self._address)
         self.reason = self._what_is_wrong(held)

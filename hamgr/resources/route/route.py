@@ -9,7 +9,9 @@ from collections.abc import Callable
 from hamgr.config.model import ResourceConfig
 from hamgr.core.effects import Kind
 from hamgr.machine.addresses import Kernel
-from hamgr.machine.routes import MAIN, Routes
+from hamgr.machine.loading import NETLINK, load_beside
+from hamgr.machine.network import MAIN
+from hamgr.machine.routes import Routes
 from hamgr.resources.repair_limit import Mends
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.route.wanted import Wanted, shown, target
@@ -60,6 +62,7 @@ class RouteResource:
         return self._tools
 
     async def start(self) -> None:
+        await load_beside(NETLINK)
         kernel, routes = self._open()
         for other in self._wanted.add(kernel, routes):
             text = f"the route {shown(kernel, other)} was replaced by {self._wanted} (replace = true)"
@@ -67,11 +70,13 @@ class RouteResource:
         self._here = True
 
     async def stop(self) -> None:
+        await load_beside(NETLINK)
         kernel, routes = self._open()
         self._here = False
         self._wanted.remove(kernel, routes)
 
     async def status(self) -> ResourceStatus:
+        await load_beside(NETLINK)
         kernel, routes = self._open()
         if self._here:
             self._changed()

@@ -7,8 +7,9 @@ import ipaddress
 import logging
 from dataclasses import dataclass
 
-from hamgr.machine.addresses import IPAddress, Kernel
-from hamgr.machine.routes import COPY, IPV6_METRIC, MAIN, OURS, IPNetwork, Route, Routes
+from hamgr.machine.addresses import Kernel
+from hamgr.machine.network import COPY, IPV6_METRIC, MAIN, OURS, IPAddress, IPNetwork, Route
+from hamgr.machine.routes import Routes
 from hamgr.resources.resource import ResourceError
 
 log = logging.getLogger(__name__)
@@ -50,7 +51,7 @@ class Wanted:
     def found(self, kernel: Kernel, routes: Routes) -> tuple[list[Route], list[Route]]:
         """The routes that are as it is wanted, and those that stand in its place. Raises ResourceError."""
         try:
-            table = routes.table(self.to.version, self.table)
+            table = routes.to(self.to, self.table)
         except OSError as error:
             raise ResourceError(f"can't read the routes: {error.strerror}") from error
         metric = self.metric or (IPV6_METRIC if self.to.version == 6 else 0)

@@ -6,7 +6,7 @@ import ipaddress
 
 import pytest
 
-from hamgr.machine.addresses import Card, Held
+from hamgr.machine.network import Card, Held
 from hamgr.resources.address.findif import parse, place
 from hamgr.resources.resource import ResourceError
 

@@ -1,0 +1,48 @@
+"""Imports large modules in a thread, while the event loop goes on sending heartbeats."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import importlib
+import threading
+from concurrent.futures import Future
+
+from hamgr.machine.spawn import our_turn
+from hamgr.machine.start_priority import calm, hurry
+
+NETLINK = "hamgr.machine.netlink"
+"""It imports pyroute2, which takes 0.2 s. The daemon awaits it before it joins `Kernel` or `Routes`."""
+
+_one_at_a_time = threading.Lock()
+"""Two imports at once would both end late, and leave the loop less of the interpreter."""
+
+
+async def load_beside(module: str) -> None:
+    """Return when it is imported; without a turn of the loop if this has imported it before."""
+    loading = _loading(module)
+    if not loading.done():
+        await asyncio.wrap_future(loading)
+        await our_turn()  # hundreds may have waited
+    importlib.import_module(module)  # where the thread failed, the caller gets the error, or the module after all
+
+
+@functools.cache
+def _loading(module: str) -> Future[None]:
+    ended: Future[None] = Future()
+    ended.set_running_or_notify_cancel()  # so that no waiter can cancel it for the others
+    try:
+        threading.Thread(target=_load, args=(module, ended), name=f"import {module}").start()
+    except RuntimeError:  # the machine has no thread left
+        ended.set_result(None)
+    return ended
+
+
+def _load(module: str, ended: Future[None]) -> None:
+    hurry()  # a thread that has the interpreter and is not scheduled would hold the heartbeats up
+    try:
+        with _one_at_a_time:
+            importlib.import_module(module)
+    finally:
+        calm()
+        ended.set_result(None)
