@@ -1,4 +1,4 @@
-"""PID 1 of a lab machine: sets up its disk, name and addresses, starts its services and reaps the dead.
+"""PID 1 of a lab machine: sets up its disk and name, starts its services and reaps the dead.
 
 `python -m hamgr.lab.machine DIRECTORY NAME`: waits on its standard input until its network cards are there,
 and says "booted" on its standard output. When it is killed, the kernel kills every process of the machine,
@@ -16,6 +16,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from hamgr.lab.namespaces import run_tool
 from hamgr.lab.plan import (
     ARBITERS,
     CLIENT,
@@ -25,9 +26,7 @@ from hamgr.lab.plan import (
     Layout,
     Options,
     arbiter_address,
-    ports,
 )
-from hamgr.lab.switch import run_tool
 
 FIRST_BOOT = "new"
 """A file on a machine's disk that says: it never ran, the cluster is new."""
@@ -75,7 +74,6 @@ class Machine:
         run_tool(["mount", "--bind", str(self._layout.disk(self._name)), str(self._layout.here)])
         if self._layout.hosts.exists():
             run_tool(["mount", "--bind", str(self._layout.hosts), "/etc/hosts"])
-        self._set_addresses()
         if self._name in self._options.node_names:
             self._find_shared_disk()
             self._spawn("responder", [sys.executable, "-m", "hamgr.lab.responder", self._name])
@@ -102,13 +100,6 @@ class Machine:
                 case signal.SIGUSR1:
                     self._reap()
                     self.start_daemon()
-
-    def _set_addresses(self) -> None:
-        batch = ["link set lo up"]
-        for port in ports(self._name):
-            batch += [f"address add {address} dev {port.interface} nodad" for address in port.addresses]
-            batch.append(f"link set {port.interface} up")
-        run_tool(["ip", "-batch", "-"], "\n".join(batch))
 
     def _find_shared_disk(self) -> None:
         if self._options.shared_disk:

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
@@ -46,6 +47,13 @@ def require_tools(tools: Iterable[str], path: str) -> None:
         what = ", ".join(tool for tool, _ in missing)
         packages = " ".join(sorted({package for _, package in missing}))
         raise LabError(f"the lab needs {what}: on Debian or Ubuntu run `apt-get install {packages}`")
+
+
+def run_tool(command: list[str], text: str = "") -> None:
+    """Run a system tool with `text` on its standard input. Raises LabError with what it complained about."""
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise LabError(f"`{' '.join(command)}` failed: {done.stderr.strip() or done.stdout.strip()}")
 
 
 def lab_environment(python: str, environment: Mapping[str, str]) -> dict[str, str]:

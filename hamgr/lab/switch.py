@@ -6,34 +6,11 @@ carrier stays up, so the daemons must find it out by themselves, which is the ha
 
 from __future__ import annotations
 
-import fcntl
-import socket
-import struct
-import subprocess
 from dataclasses import dataclass, field
 
-from hamgr.lab.namespaces import LabError
+from hamgr.lab.devices import Devices, inside
+from hamgr.lab.namespaces import run_tool
 from hamgr.lab.plan import NETWORKS, NODE_NAMES, Port
-
-_SIOCGIFFLAGS = 0x8913
-_SIOCSIFFLAGS = 0x8914
-_IFF_UP = 0x1
-_IFREQ = struct.Struct("16sH22x")
-
-
-def run_tool(command: list[str], text: str = "") -> None:
-    """Run a system tool with `text` on its standard input. Raises LabError with what it complained about."""
-    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise LabError(f"`{' '.join(command)}` failed: {done.stderr.strip() or done.stdout.strip()}")
-
-
-def set_down(interface: str) -> None:
-    """Set an interface down by ioctl (netdevice(7)): 0.1 ms, where the `ip` command takes 2."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as control:
-        request = _IFREQ.pack(interface.encode(), 0)
-        _, flags = _IFREQ.unpack(fcntl.ioctl(control, _SIOCGIFFLAGS, request))
-        fcntl.ioctl(control, _SIOCSIFFLAGS, _IFREQ.pack(interface.encode(), flags & ~_IFF_UP))
 
 
 @dataclass(slots=True)
@@ -102,41 +79,34 @@ class Switch:
 
     def __init__(self, bmc_addresses: list[str]) -> None:
         self.faults = Faults()
-        batch = ["link set lo up"]
+        self._devices = devices = Devices()
+        devices.set_up("lo")
         for network in NETWORKS:
-            # No spanning tree and no snooping: a port forwards at once, and neighbour discovery isn't
-            # filtered.
-            batch += [
-                f"link add br-{network} address {_bridge_mac(network)} type bridge"
-                " forward_delay 0 stp_state 0 mcast_snooping 0",
-                f"link set br-{network} addrgenmode none",
-                f"link set br-{network} up",
-            ]
-        batch += [f"address add {address}/24 dev br-mgmt" for address in bmc_addresses]
-        run_tool(["ip", "-batch", "-"], "\n".join(batch))
+            devices.add_bridge(f"br-{network}", _bridge_mac(network))
+        for address in bmc_addresses:
+            devices.add_address("br-mgmt", f"{address}/24")
 
     def plug(self, ports: tuple[Port, ...], pid: int) -> None:
-        """Lay a cable from the switch to each network card of the machine whose PID 1 is `pid`."""
+        """Give the machine whose PID 1 is `pid` its network cards, each with its addresses and a cable to here."""
         for port in ports:
             # The kernel takes a dead machine's cables away when it finds the time; the name must be free now.
-            subprocess.run(["ip", "link", "delete", port.name], capture_output=True, check=False)
-        batch = []
-        for port in ports:
-            batch += [
-                f"link add {port.name} type veth peer name {port.interface} address {port.mac} netns {pid}",
-                f"link set {port.name} addrgenmode none master br-{port.network}",
-                f"link set {port.name} up",
-            ]
-        run_tool(["ip", "-batch", "-"], "\n".join(batch))
+            self._devices.remove(port.name)
+            self._devices.add_cable(port, pid)
+        with inside(pid) as machine:
+            machine.set_up("lo")
+            for port in ports:
+                for address in port.addresses:
+                    machine.add_address(port.interface, address)
+                machine.set_up(port.interface)
 
     def darken(self, ports: tuple[Port, ...]) -> None:
         """No frame passes any of these ports from now on."""
         for port in ports:
-            set_down(port.name)
+            self._devices.set_down(port.name)
 
     def light(self, port: Port) -> None:
         """Undo `darken` for one port."""
-        run_tool(["ip", "link", "set", port.name, "up"])
+        self._devices.set_up(port.name)
 
     def apply(self) -> None:
         run_tool(["nft", "-f", "-"], self.faults.ruleset())
