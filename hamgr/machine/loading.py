@@ -32,7 +32,8 @@ def _loading(module: str) -> Future[None]:
     ended: Future[None] = Future()
     ended.set_running_or_notify_cancel()  # so that no waiter can cancel it for the others
     try:
-        threading.Thread(target=_load, args=(module, ended), name=f"import {module}").start()
+        # The loop's own thread stays afterwards, for a time when no new one can be made.
+        asyncio.get_running_loop().run_in_executor(None, _load, module, ended)
     except RuntimeError:  # the machine has no thread left
         ended.set_result(None)
     return ended
@@ -45,4 +46,5 @@ def _load(module: str, ended: Future[None]) -> None:
             importlib.import_module(module)
     finally:
         calm()
-        ended.set_result(None)
+        if not ended.done():
+            ended.set_result(None)
