@@ -43,6 +43,9 @@ _NETWORK_HEADER, _PACKET_TYPE = 0xFFF00000, 0xFFFFF004
 _PACKET_OUTGOING = 4
 _SENDER = 14
 """Where the sender's IPv4 address stands in an ARP packet (RFC 826)."""
+NARROW_AFTER = 1.0
+"""Seconds for which an address without a listener stays in the filter. After its probe it gets the next listener at
+once, and the kernel needs a millisecond for each large filter."""
 MOST_FILTERED = 1000
 """Addresses in one filter, which has up to 4096 instructions."""
 
@@ -56,6 +59,7 @@ class Neighbours(Shared):
         self._listeners: dict[IPAddress, list[Heard]] = {}
         self._accepting: dict[IPAddress, bytes] = {}
         """Each IPv4 address's part of the filter, which is put together anew whenever one comes or goes."""
+        self._narrowing: asyncio.TimerHandle | None = None
         self._stale = False
         kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
         self._packets = socket.socket(socket.AF_PACKET, kind, socket.htons(ETHERTYPE_ARP))
@@ -71,6 +75,8 @@ class Neighbours(Shared):
             self._loop.add_reader(self._icmp, self._advertisement)
 
     def close(self) -> None:
+        if self._narrowing is not None:
+            self._narrowing.cancel()
         for opened in (self._packets, self._icmp):
             if opened is not None:
                 self._loop.remove_reader(opened)
@@ -98,9 +104,9 @@ class Neighbours(Shared):
 
     def listen(self, address: IPAddress, heard: Heard) -> None:
         self._listeners.setdefault(address, []).append(heard)
-        if address.version == 4:
+        if address.version == 4 and address not in self._accepting:
             self._accepting[address] = _accept(int(address))
-        self._refilter()
+            self._refilter()
 
     def unlisten(self, address: IPAddress, heard: Heard) -> None:
         listeners = self._listeners.get(address, [])
@@ -108,8 +114,12 @@ class Neighbours(Shared):
             listeners.remove(heard)
             if not listeners:
                 del self._listeners[address]
-                self._accepting.pop(address, None)
-            self._refilter()
+                self._narrowing = self._narrowing or self._loop.call_later(NARROW_AFTER, self._narrow)
+
+    def _narrow(self) -> None:
+        self._narrowing = None
+        self._accepting = {address: part for address, part in self._accepting.items() if address in self._listeners}
+        self._filter()
 
     def _refilter(self) -> None:
         """Once a turn of the loop: hundreds of addresses come together."""
