@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from hamgr.links.keys import (
-    KEY_BYTES,
     MAX_KEY_NUMBER,
     KeyFileError,
     Keys,
@@ -23,7 +22,7 @@ from hamgr.links.keys import (
     read_private,
     words_of,
 )
-from hamgr.links.seal import Method
+from hamgr.links.seal import KEY_BYTES, Method
 from hamgr.machine.files import create_file, write_private
 
 _HEADING = "# hamgr cluster keys: the same file on every node and on the arbiter, mode 0600; the first key seals\n"

@@ -13,10 +13,7 @@ import stat
 from dataclasses import dataclass
 from pathlib import Path
 
-from hamgr.links.seal import Key, Method
-
-KEY_BYTES = 32
-"""Bytes of a new key, and the fewest allowed: as long as the HMAC-SHA-256 output (RFC 2104, 3)."""
+from hamgr.links.seal import KEY_BYTES, Key, Method
 
 EXACT = frozenset({Method.BLAKE2S, Method.CHACHA20_POLY1305})
 """Methods whose keys have exactly KEY_BYTES (RFC 7693, 2.1; RFC 8439, 2.8)."""
@@ -97,9 +94,7 @@ def parse_keys(path: Path, text: str) -> Keys:
     Raises KeyFileError that names `path` and the line, and never tells a secret.
     """
     if is_authkeys(text):
-        from hamgr.links.authkeys import parse_authkeys
-
-        return parse_authkeys(path, text)
+        return _parse_authkeys(path, text)
     keys: dict[int, Key] = {}
     for number, line in enumerate(text.split("\n"), 1):
         content = words_of(line)
@@ -111,6 +106,18 @@ def parse_keys(path: Path, text: str) -> Keys:
     if not keys:
         raise KeyFileError(path, "no key", "at least one line `NUMBER [METHOD] HEX`")
     return Keys(keys, next(iter(keys)))
+
+
+def _parse_authkeys(path: Path, text: str) -> Keys:
+    """The keys in the text of an authkeys file. Raises KeyFileError, which never tells a secret."""
+    from hamgr.config.linuxha.authkeys import AuthkeysError, entries
+    from hamgr.links.authkeys import derived
+
+    try:
+        found, active = entries(text)
+    except AuthkeysError as error:
+        raise KeyFileError(path, error.found, error.allowed, error.line) from None
+    return Keys({entry.number: derived(entry) for entry in found}, active)
 
 
 def is_authkeys(text: str) -> bool:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from types import MappingProxyType
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
-from hamgr.config.model import LinkConfig, TlsConfig
+from hamgr.config.model import TlsConfig
 from hamgr.links.codec import RejectReason
 from hamgr.links.envelope import Keyring
 from hamgr.machine.network import Interfaces
@@ -70,51 +68,3 @@ class Local:
     tls: TlsConfig | None = None
     cluster: str = ""
     ring: Keyring | None = None
-
-
-LinkFactory: TypeAlias = Callable[[LinkConfig, Local, Listener], Link]
-
-
-def _udp(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.udp import udp_link
-
-    return udp_link(config, local, listener)
-
-
-def _broadcast(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.shared import broadcast_link
-
-    return broadcast_link(config, local, listener)
-
-
-def _multicast(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.shared import multicast_link
-
-    return multicast_link(config, local, listener)
-
-
-def _grpc(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.stream import StreamLink
-
-    return StreamLink(config, local, listener)
-
-
-def _serial(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.serial import SerialLink
-
-    return SerialLink(config, local, listener)
-
-
-def _disk(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.disk import DiskLink
-
-    return DiskLink(config, local, listener)
-
-
-LINK_KINDS: Mapping[str, LinkFactory] = MappingProxyType(
-    {"udp": _udp, "broadcast": _broadcast, "multicast": _multicast, "serial": _serial, "grpc": _grpc, "disk": _disk}
-)
-"""The kinds of links by the name that the configuration has for them. Their modules are loaded when they are used."""
-
-SLOW = frozenset({"grpc"})
-"""Kinds that load a large library: a heartbeat that can go another way does not wait for it."""

@@ -11,7 +11,8 @@ from hamgr.config.model import Config, LinkConfig
 from hamgr.core.messages import Body, Heartbeat, Packet, slot
 from hamgr.links.codec import MAX_FRAME, Codec, Rejected, RejectReason
 from hamgr.links.counters import Counters
-from hamgr.links.link import LINK_KINDS, SLOW, Link, Local
+from hamgr.links.kinds import LINK_KINDS, SLOW
+from hamgr.links.link import Link, Local
 from hamgr.links.quality import Quality
 from hamgr.links.refusals import Refusals
 from hamgr.machine import first_look

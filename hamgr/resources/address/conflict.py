@@ -6,6 +6,9 @@ it, so whoever it is, is somebody else, or was not really off.
 
 from __future__ import annotations
 
+REFUSE, ALERT = "refuse", "alert"
+"""The values of the option `conflict`."""
+
 REMIND_INTERVAL = 300.0
 """Seconds after which a conflict that goes on is told again."""
 

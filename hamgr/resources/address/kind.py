@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping
 
 from hamgr.config.addresses import check_interface
 from hamgr.config.model import OptionValue, ResourceConfig
+from hamgr.resources.address.conflict import ALERT, REFUSE
 from hamgr.resources.resource import Option, Resource, ResourceKind, Surroundings
 
-REFUSE, ALERT = "refuse", "alert"
 LONGEST_PROBE = 5.0
 SHORTEST_ANNOUNCE_INTERVAL = 1.0
 LONGEST_LABEL = 15

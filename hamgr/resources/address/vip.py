@@ -16,9 +16,9 @@ from hamgr.machine.loading import NETLINK, load_beside
 from hamgr.machine.network import IFA_F_DADFAILED, IFA_F_NODAD, IFA_F_TENTATIVE, Card, Extra, Held, IPInterface
 from hamgr.machine.routes import Routes
 from hamgr.machine.spawn import our_turn
+from hamgr.resources.address.conflict import REFUSE
 from hamgr.resources.address.conflict_probe import who_answers
 from hamgr.resources.address.findif import parse, place
-from hamgr.resources.address.kind import REFUSE
 from hamgr.resources.address.neighbours import Neighbours
 from hamgr.resources.address.precedence import step_behind
 from hamgr.resources.address.source import SourceRoutes

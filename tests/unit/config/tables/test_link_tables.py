@@ -10,7 +10,7 @@ from hamgr.config.model import Config, LinkConfig, PingConfig
 from hamgr.config.problems import ConfigError
 from hamgr.config.tables.links import LINK_KINDS as CONFIGURED_KINDS
 from hamgr.config.toml import load
-from hamgr.links.link import LINK_KINDS
+from hamgr.links.kinds import LINK_KINDS
 
 HEAD = """
 [cluster]
