@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fence_agents.agent import FenceError, UsageError
+from hamgr.machine.checksum import checksum
 
 ANSWER_TIMEOUT = 0.5
 """Seconds until a question counts as not answered."""
@@ -225,8 +226,8 @@ class Echo:
         kind, payload = _REQUEST[self._address.version], self._token
         header = _ECHO.pack(kind, 0, 0, os.getpid() & 0xFFFF, self._sequence)
         # Of ICMPv6 the kernel makes the checksum (RFC 3542, 3.1).
-        checksum = _checksum(header + payload) if self._address.version == 4 else 0
-        return _ECHO.pack(kind, 0, checksum, os.getpid() & 0xFFFF, self._sequence) + payload
+        summed = checksum(header + payload) if self._address.version == 4 else 0
+        return _ECHO.pack(kind, 0, summed, os.getpid() & 0xFFFF, self._sequence) + payload
 
     def _is_reply(self, packet: bytes) -> bool:
         if self._address.version == 4 and packet:
@@ -236,11 +237,3 @@ class Echo:
         kind, _, _, identifier, sequence = _ECHO.unpack_from(packet)
         ours = (kind, identifier, sequence) == (_REPLY[self._address.version], os.getpid() & 0xFFFF, self._sequence)
         return ours and packet[_ECHO.size :] == self._token
-
-
-def _checksum(packet: bytes) -> int:
-    """Of the Internet (RFC 1071)."""
-    total: int = sum(struct.unpack(f"!{len(packet) // 2}H", packet))
-    while total >> 16:
-        total = (total & 0xFFFF) + (total >> 16)
-    return ~total & 0xFFFF

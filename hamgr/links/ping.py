@@ -17,6 +17,7 @@ from collections.abc import Callable, Sequence
 
 from hamgr.config.model import PingConfig
 from hamgr.links.link import LinkError
+from hamgr.machine.checksum import checksum
 
 log = logging.getLogger(__name__)
 
@@ -160,12 +161,3 @@ def _open(version: int) -> socket.socket:
     blocked[ECHO_REPLY_6 >> 5] &= ~(1 << (ECHO_REPLY_6 & 31))
     found.setsockopt(socket.IPPROTO_ICMPV6, ICMP6_FILTER, struct.pack("=8I", *blocked))
     return found
-
-
-def checksum(packet: bytes) -> int:
-    """The Internet checksum (RFC 1071)."""
-    padded = packet + b"\0" * (len(packet) % 2)
-    total: int = sum(word for (word,) in struct.iter_unpack("!H", padded))
-    while total >> 16:
-        total = (total & 0xFFFF) + (total >> 16)
-    return ~total & 0xFFFF

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import struct
 
+from hamgr.machine.checksum import checksum
 from hamgr.machine.network import IPAddress
 
 ETHERTYPE_ARP, ETHERTYPE_IPV6 = 0x0806, 0x86DD
@@ -84,11 +85,3 @@ def advertiser(body: bytes) -> tuple[bytes, ipaddress.IPv6Address] | None:
             break
         offset += 8 * units
     return None
-
-
-def checksum(packet: bytes) -> int:
-    """The Internet checksum (RFC 1071)."""
-    total: int = sum(word for (word,) in struct.iter_unpack("!H", packet + b"\0" * (len(packet) % 2)))
-    while total >> 16:
-        total = (total & 0xFFFF) + (total >> 16)
-    return ~total & 0xFFFF

@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 
 from hamgr.config.model import PingConfig
-from hamgr.links.ping import Pinger, checksum
+from hamgr.links.ping import Pinger
+from hamgr.machine.checksum import checksum
 
 DEADLINE = 10.0
 pytestmark = pytest.mark.root
