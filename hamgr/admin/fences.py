@@ -14,8 +14,8 @@ from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.config.model import Config, FenceDeviceConfig
 from hamgr.core.messages import FenceTrialAsked, FenceTrialTold, Packet
 from hamgr.core.status import Status
-from hamgr.fencing.postcard import read, write
 from hamgr.fencing.trial import Trial
+from hamgr.fencing.trial_codec import read, write
 from hamgr.machine.words import HEARD
 
 log = logging.getLogger(__name__)

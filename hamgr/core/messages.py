@@ -322,7 +322,7 @@ class FenceTrialAsked:
 
 @dataclass(frozen=True, slots=True)
 class FenceTrialTold:
-    """card: what was found (`hamgr.fencing.postcard`). problem: why it was not tried; "" if it was."""
+    """card: what was found (`hamgr.fencing.trial_codec`). problem: why it was not tried; "" if it was."""
 
     request: int
     card: bytes = b""

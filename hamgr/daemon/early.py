@@ -19,7 +19,7 @@ from hamgr.guard.orders import Order
 from hamgr.health.score import Health
 from hamgr.host import Host, World
 from hamgr.links.codec import Codec
-from hamgr.links.doubles import Doubles
+from hamgr.links.duplicate_node import Doubles
 from hamgr.links.keys import load_keys
 from hamgr.links.ping import Pinger
 from hamgr.links.transport import Transport

@@ -23,16 +23,16 @@ from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import Config
 from hamgr.core.effects import Kind
 from hamgr.daemon.early import Early
+from hamgr.fencing.daemon_trials import FenceTrials
+from hamgr.fencing.device_monitor import DeviceWatch
 from hamgr.fencing.lockout import LockoutWatch
 from hamgr.fencing.poweron import Rebooter, Unfencing
 from hamgr.fencing.runner import FenceRunner
-from hamgr.fencing.trials import FenceTrials
-from hamgr.fencing.watch import DeviceWatch
 from hamgr.health.readiness import Readiness
 from hamgr.health.score import Health
 from hamgr.host import Host
 from hamgr.links.codec import Codec
-from hamgr.links.doubles import Doubles
+from hamgr.links.duplicate_node import Doubles
 from hamgr.links.envelope import Envelope
 from hamgr.machine.realtime import enter
 from hamgr.resources.route.static_routes import KeptRoutes

@@ -19,7 +19,7 @@ from hamgr.fencing import duration
 from hamgr.fencing.metadata import Metadata, parse
 from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentExit, AgentNotRun, agent_stdin, run_process
-from hamgr.fencing.warm import WarmWorker, WorkerLost
+from hamgr.fencing.worker_client import WarmWorker, WorkerLost
 from hamgr.machine.agent_xml import MetadataError
 from hamgr.machine.spare import NotAsked, insist
 

@@ -18,7 +18,7 @@ from hamgr.fencing import sbd
 from hamgr.fencing.calls import AgentCalls
 from hamgr.fencing.process import AgentExit, AgentNotRun
 from hamgr.fencing.verdict import Evidence, Judgement, Order, Reading, judge
-from hamgr.fencing.warm import WorkerLost
+from hamgr.fencing.worker_client import WorkerLost
 
 log = logging.getLogger(__name__)
 

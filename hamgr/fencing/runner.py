@@ -18,7 +18,7 @@ from hamgr.fencing.level import judge_level, turns
 from hamgr.fencing.orders import STATUS_OFF, Orders
 from hamgr.fencing.process import AgentNotRun
 from hamgr.fencing.verdict import Judgement
-from hamgr.fencing.warm import WorkerLost
+from hamgr.fencing.worker_client import WorkerLost
 from hamgr.machine.agent_xml import MetadataError
 
 log = logging.getLogger(__name__)

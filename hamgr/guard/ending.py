@@ -10,7 +10,7 @@ import os
 import signal
 import time
 
-from hamgr.guard.kin import started, stat
+from hamgr.guard.descendants import started, stat
 from hamgr.guard.orders import RUN, SESSION, UNIT
 
 TYPE_CHECKING = False

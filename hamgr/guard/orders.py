@@ -66,7 +66,7 @@ def address(ip: str) -> Order:
 
 def session(mark: str, number: int) -> Order:
     """Kill the session of the process that wrote this mark (`hamgr.resources.start_marks`), and who has inherited this
-    number (`hamgr.guard.kin`)."""
+    number (`hamgr.guard.descendants`)."""
     return (SESSION, mark, str(number))
 
 

@@ -58,7 +58,7 @@ class Place:
         return (self.interface.index if self.interface is not None else 0, self.address)
 
 
-class Manner(Protocol):
+class Addressing(Protocol):
     """How the datagrams of a link are addressed."""
 
     def place(self, interfaces: Interfaces) -> Place:
@@ -74,11 +74,11 @@ class Manner(Protocol):
 class DatagramLink:
     """One socket for all peers."""
 
-    def __init__(self, config: LinkConfig, listener: Listener, manner: Manner) -> None:
+    def __init__(self, config: LinkConfig, listener: Listener, addressing: Addressing) -> None:
         self._name = config.name
         self._port = config.port
         self._listener = listener
-        self._manner = manner
+        self._addressing = addressing
         self._interfaces: Interfaces = {}
         self._socket: socket.socket | None = None
         self._place: Place | None = None
@@ -98,7 +98,7 @@ class DatagramLink:
         """Be bound to where we should be now, and say whether the link works."""
         self._stop_retrying()
         try:
-            place = self._manner.place(self._interfaces)
+            place = self._addressing.place(self._interfaces)
         except NotYet as waits:
             self._release()
             self._listener.changed(self._name, False, str(waits))
@@ -119,7 +119,7 @@ class DatagramLink:
             self._listener.changed(self._name, True, where)
 
     def _bind(self, place: Place) -> None:
-        bound = self._manner.bind(place)
+        bound = self._addressing.bind(place)
         self._socket = bound
         asyncio.get_running_loop().add_reader(bound, self._readable)
 
@@ -159,7 +159,7 @@ class DatagramLink:
             self._listener.failed(self._name, "the link is not bound")
             return
         try:
-            self._socket.sendto(frame, self._manner.destination(to, self._place))
+            self._socket.sendto(frame, self._addressing.destination(to, self._place))
         except OSError as error:
             self._listener.failed(self._name, error.strerror or str(error))
 

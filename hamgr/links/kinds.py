@@ -19,13 +19,13 @@ def _udp(config: LinkConfig, local: Local, listener: Listener) -> Link:
 
 
 def _broadcast(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.shared import broadcast_link
+    from hamgr.links.broadcast import broadcast_link
 
     return broadcast_link(config, local, listener)
 
 
 def _multicast(config: LinkConfig, local: Local, listener: Listener) -> Link:
-    from hamgr.links.shared import multicast_link
+    from hamgr.links.broadcast import multicast_link
 
     return multicast_link(config, local, listener)
 

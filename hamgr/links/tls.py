@@ -17,8 +17,8 @@ from cryptography.x509.oid import NameOID
 
 from hamgr.config.model import TlsConfig
 from hamgr.links.envelope import Keyring
+from hamgr.links.fallback_certificates import FallbackCertificates, is_fallback
 from hamgr.links.issuing import CLOCKS_DIFFER
-from hamgr.links.stopgap import Stopgap, is_stopgap
 
 log = logging.getLogger(__name__)
 
@@ -136,7 +136,7 @@ class Credentials:
         self._node = node
         self._link = link
         self._peers = peers
-        self._stopgap = Stopgap(ring)
+        self._fallback = FallbackCertificates(ring)
         self._ends: dict[str, datetime] = {}
         """Peer -> when the last certificate that it showed ends."""
         self._seen: object = None
@@ -152,23 +152,23 @@ class Credentials:
         """To these peers; to all without any. There must be `current`."""
         assert self.current is not None
         authorities, own = self.current.ca, (self.current.chain, self.current.key)
-        if any(self._takes_stopgap(peer) for peer in to or self._peers):
-            authorities = authorities.rstrip() + b"\n" + self._stopgap.authorities()
-        chain, key = self._stopgap.own(self._node) if self.ended else own
+        if any(self._takes_fallback(peer) for peer in to or self._peers):
+            authorities = authorities.rstrip() + b"\n" + self._fallback.authorities()
+        chain, key = self._fallback.own(self._node) if self.ended else own
         return Shown(authorities, key, chain)
 
     def speakers(self, names: Collection[str], certificate: bytes) -> frozenset[str]:
         """For whom a peer may speak that showed this certificate (PEM), which names these."""
         shown = x509.load_pem_x509_certificate(certificate)
-        if is_stopgap(shown):
-            names = [name for name in names if self._takes_stopgap(name)]
+        if is_fallback(shown):
+            names = [name for name in names if self._takes_fallback(name)]
             for name in names:
                 self._ends.setdefault(name, datetime.now(UTC))
             return frozenset(names)
         self._ends.update(dict.fromkeys(names, shown.not_valid_after_utc))
         return frozenset(names)
 
-    def _takes_stopgap(self, peer: str) -> bool:
+    def _takes_fallback(self, peer: str) -> bool:
         """Only of one whose certificate has ended: who stole the cluster's key shall not speak for the others. One that
         showed none yet has one about as old as ours."""
         assert self.current is not None

@@ -1,4 +1,4 @@
-"""What a start of a resource left running, known by a number that its processes inherit (`hamgr.guard.kin`).
+"""What a start of a resource left running, known by a number that its processes inherit (`hamgr.guard.descendants`).
 
 A pid file may be removed, a session left, and the mark of the start lost with the state directory. The number proves
 that something runs, and never that nothing does.
@@ -17,7 +17,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from hamgr.guard.kin import LEAST, VARIABLE, started
+from hamgr.guard.descendants import LEAST, VARIABLE, started
 from hamgr.machine.processes import Process, find, send, still_there
 from hamgr.machine.words import first_few
 from hamgr.resources.resource import ResourceError, ResourceStatus

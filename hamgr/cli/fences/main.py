@@ -146,8 +146,8 @@ def _status(socket: Path) -> Status | None:
 
 
 def _hearing(config: Config, status: Status | None) -> Mapping[str, Hearing]:
+    from hamgr.fencing.daemon_trials import hearing
     from hamgr.fencing.trial import Hearing
-    from hamgr.fencing.trials import hearing
 
     return {name: hearing(status, name) if status else Hearing.UNKNOWN for name in config.spec.names}
 

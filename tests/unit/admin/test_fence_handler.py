@@ -17,8 +17,8 @@ from hamgr.admin.fences import FenceHandler, Tried
 from hamgr.config.model import Config, FenceDeviceConfig
 from hamgr.core.messages import Body, FenceTrialTold, Packet
 from hamgr.core.status import ArbiterStatus, NodeStatus, Status
-from hamgr.fencing.postcard import LARGEST, read, write
 from hamgr.fencing.trial import CHECKS, Finding, Trial, Verdict
+from hamgr.fencing.trial_codec import LARGEST, read, write
 
 NAMES = ("a", "b", "c")
 LIVES = {"a": 7, "b": 8, "c": 9}

@@ -7,8 +7,8 @@ import socket
 import subprocess
 import sys
 
-from hamgr.fencing.warm import WarmWorker
 from hamgr.fencing.worker import MODULES, frame
+from hamgr.fencing.worker_client import WarmWorker
 
 
 def test_it_knows_every_fence_agent_that_is_installed_with_hamgr() -> None:

@@ -22,7 +22,7 @@ from test_stream import DEADLINE, KEYS, End, lan, running
 from hamgr.config.model import LinkConfig, TlsConfig
 from hamgr.core.messages import Heartbeat, Packet
 from hamgr.links.codec import Codec, RejectReason
-from hamgr.links.stopgap import Stopgap
+from hamgr.links.fallback_certificates import FallbackCertificates
 from hamgr.links.stream import CHANNEL_OPTIONS
 from hamgr.links.tls import Certificates, Credentials, TlsError, names_of, read_certificates
 from hamgr.v1 import cluster_pb2 as pb
@@ -248,11 +248,11 @@ async def test_one_nodes_certificate_ends_before_the_others(tmp_path: Path) -> N
 
 async def test_who_stole_the_clusters_key_speaks_for_none_whose_certificate_is_valid(tmp_path: Path) -> None:
     link = lan()
-    chain, key = Stopgap(codec("b")).own("b")
+    chain, key = FallbackCertificates(codec("b")).own("b")
 
     async def steal() -> grpc.aio.AioRpcError:
         options = [*CHANNEL_OPTIONS, ("grpc.ssl_target_name_override", "a")]
-        trusted = AUTHORITY.pem + Stopgap(codec("b")).authorities()
+        trusted = AUTHORITY.pem + FallbackCertificates(codec("b")).authorities()
         shown = grpc.ssl_channel_credentials(trusted, key, chain)
         async with grpc.aio.secure_channel(f"127.0.0.1:{link.port}", shown, options=options) as channel:
             with pytest.raises(grpc.aio.AioRpcError) as error:
@@ -269,15 +269,15 @@ async def test_who_stole_the_clusters_key_speaks_for_none_whose_certificate_is_v
         await a.hears_anew()
 
 
-async def test_a_stopgap_speaks_for_those_whose_certificate_has_ended(tmp_path: Path) -> None:
+async def test_a_fallback_speaks_for_those_whose_certificate_has_ended(tmp_path: Path) -> None:
     config = put(tmp_path, AUTHORITY, issue("a", AUTHORITY))
     own = Credentials(config, "a", "lan", codec("a"), ("b", "c"))
     await own.refresh()
-    stopgap, _key = Stopgap(codec("b")).own("b")
-    assert own.speakers(["b"], stopgap) == set()
+    fallback, _key = FallbackCertificates(codec("b")).own("b")
+    assert own.speakers(["b"], fallback) == set()
     assert own.speakers(["b"], issue("b", AUTHORITY, days=SOON / 10).pem) == {"b"}
     assert own.speakers(["c"], issue("c", AUTHORITY).pem) == {"c"}
-    assert own.speakers(["b", "c"], stopgap) == {"b"}
+    assert own.speakers(["b", "c"], fallback) == {"b"}
 
 
 async def test_a_certificate_that_ends_soon_is_told(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -15,8 +15,8 @@ from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load
 from hamgr.core.effects import Kind
 from hamgr.core.status import ArbiterStatus, FenceDeviceStatus, Status
+from hamgr.fencing.device_monitor import DeviceWatch
 from hamgr.fencing.trial import Finding, Trial, Verdict
-from hamgr.fencing.watch import DeviceWatch
 
 DEVICES = tuple(FenceDeviceConfig(f"bmc-{node}", node, "fence_x") for node in "abc")
 INTERVAL = 0.02

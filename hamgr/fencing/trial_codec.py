@@ -13,7 +13,7 @@ LARGEST = 256
 """Bytes: as a part of a pushed configuration."""
 
 MOST_TEXT = 1 << 14
-"""Bytes of a card, unpacked."""
+"""Bytes of a trial, unpacked."""
 
 _LENGTHS = (400, 200, 120, 80, 40, 20, 0)
 """Characters of one text; the first that fit are taken."""
@@ -24,16 +24,16 @@ _POWERS = ("", "on", "off")
 
 def write(trial: Trial) -> bytes:
     """What the receiver does not know: the device is in its configuration."""
-    card = b""
+    packed = b""
     for length in _LENGTHS:
         findings = [
             [_VERDICTS.index(f.verdict), round(f.seconds * 1000), f.text[:length] if _is_told(f) else ""]
             for f in trial.findings
         ]
-        card = zlib.compress(json.dumps([_POWERS.index(trial.power), findings], separators=(",", ":")).encode(), 9)
-        if len(card) <= LARGEST:
+        packed = zlib.compress(json.dumps([_POWERS.index(trial.power), findings], separators=(",", ":")).encode(), 9)
+        if len(packed) <= LARGEST:
             break
-    return card
+    return packed
 
 
 def _is_told(finding: Finding) -> bool:
@@ -41,11 +41,11 @@ def _is_told(finding: Finding) -> bool:
     return (finding.verdict is not Verdict.SKIPPED and finding.check != "agent") or finding.verdict is Verdict.FAILED
 
 
-def read(card: bytes, device: FenceDeviceConfig, tester: str) -> Trial:
+def read(packed: bytes, device: FenceDeviceConfig, tester: str) -> Trial:
     """Raises ValueError for what is none."""
     unpacking = zlib.decompressobj()
     try:
-        power, rows = json.loads(unpacking.decompress(card, MOST_TEXT))
+        power, rows = json.loads(unpacking.decompress(packed, MOST_TEXT))
         findings = tuple(_finding(check, *row) for check, row in zip(CHECKS, rows, strict=True))
         known = _POWERS[power]
     except (zlib.error, TypeError, ArithmeticError, LookupError, RecursionError, ValueError) as error:

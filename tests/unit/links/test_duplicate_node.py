@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hamgr.links.codec import RejectReason
-from hamgr.links.doubles import OVER, SURELY, TOLD_AGAIN, Doubles
+from hamgr.links.duplicate_node import OVER, SURELY, TOLD_AGAIN, Doubles
 
 WHERE = "10.0.0.9:5405"
 

@@ -20,6 +20,7 @@ from hamgr.links.issuing import Secret, named, new_secret, private_pem, public_p
 
 _ORGANIZATION = "hamgr stopgap"
 _LABEL = b"hamgr stopgap authority"
+"""Both are a part of the wire format: all nodes must derive the same authority."""
 _ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
 """Of the curve P-256 (FIPS 186-4, D.1.2.3): a secret is a number from 1 to it."""
 
@@ -27,7 +28,7 @@ _ALWAYS = datetime(1970, 1, 1, tzinfo=UTC), datetime(2199, 1, 1, tzinfo=UTC)
 """What stands in for a date that went by has none itself, and clocks may be wrong."""
 
 
-class Stopgap:
+class FallbackCertificates:
     """One authority for each key of the cluster: the same on all nodes, without a word between them."""
 
     def __init__(self, ring: Keyring) -> None:
@@ -55,7 +56,7 @@ class Stopgap:
         return self._own[1:]
 
 
-def is_stopgap(certificate: x509.Certificate) -> bool:
+def is_fallback(certificate: x509.Certificate) -> bool:
     """For one that an authority in use has signed: nobody else signs for this issuer."""
     organizations = certificate.issuer.get_attributes_for_oid(NameOID.ORGANIZATION_NAME)
     return [one.value for one in organizations] == [_ORGANIZATION]
