@@ -42,6 +42,32 @@ _FENCE_AGENTS = {Fencing.IPMI: "fence_hamgr_ipmi", Fencing.NULL: "fence_hamgr_nu
 
 def hamgr_toml(options: Options, layout: Layout) -> str:
     """The cluster's configuration, the same file on all nodes."""
+    lines = _cluster(options, layout)
+    lines += ["", "[timing]"]
+    for name in ("keepalive", "warntime", "deadtime", "initdead", "lease"):
+        lines.append(f'{name} = "{getattr(options, name)}"')
+    if options.arbiter or options.arbiter_disk:
+        lines += _arbiter(options, layout)
+    for name in options.links:
+        lines += _link(options, layout, name)
+    for node in options.node_names:
+        lines += _node(options, layout, node)
+    if options.pings:
+        lines += ["", "[ping.gateway]", f'targets = ["{client_address()}"]']
+    if options.tls:
+        here = layout.here
+        lines += ["", "[tls]", f'ca = "{layout.tls}/ca.pem"']
+        lines += [f'certificate = "{here}/node.pem"', f'key = "{here}/node.key"']
+    if options.fences:
+        lines += ["", layout.placed(options.fences)]
+    elif options.fencing is not Fencing.NONE:
+        for node in options.node_names:
+            lines += ["", *_fence_device(options, layout, node)]
+    lines += ["", layout.placed(options.groups)] if options.groups else _groups(options, layout)
+    return "\n".join([*lines, ""])
+
+
+def _cluster(options: Options, layout: Layout) -> list[str]:
     lines = [
         "[cluster]",
         f'name = "{CLUSTER}"',
@@ -59,42 +85,34 @@ def hamgr_toml(options: Options, layout: Layout) -> str:
         # In a lab machines die on purpose, again and again.
         lines += ["fence_limit = 0", "fence_limit_all = 0"]
     lines += [options.cluster] if options.cluster else []
-    lines += ["", "[timing]"]
-    for name in ("keepalive", "warntime", "deadtime", "initdead", "lease"):
-        lines.append(f'{name} = "{getattr(options, name)}"')
-    if options.arbiter or options.arbiter_disk:
-        where = f"disk = {layout.placed(options.arbiter_disk)}" if options.arbiter_disk else ""
-        addresses = ", ".join(f'"{arbiter_address(name)}"' for name in options.arbiter_names)
-        several = f"addresses = [{addresses}]" if options.arbiters > 1 else f"address = {addresses}"
-        lines += ["", "[arbiter]", where or several]
-        lines += [f'settle = "{options.settle}"', 'tie_breaker = "a"']
-        lines += [f'identity = "{layout.here}/arbiter.identity"'] if options.enrolled else []
-    for name in options.links:
-        lines += ["", f"[link.{name}]", *map(layout.placed, LINKS[name].lines)]
-        if LINKS[name].network == WIRE:
-            devices = ", ".join(f'{node} = "{layout.wire / node}"' for node in "ab")
-            lines += [f"baud = {options.baud}", f"device = {{ {devices} }}"]
-    for node in options.node_names:
-        addresses = ", ".join(
-            f'{name} = "{_address(node, LINKS[name])}"' for name in options.links if LINKS[name].family
-        )
-        lines += ["", f"[node.{node}]", *([f"address = {{ {addresses} }}"] if addresses else [])]
-        if options.watchdog:
-            lines += [f'watchdog = "{layout.here}/watchdog"', f'watchdog_timeout = "{options.watchdog}"']
-            lines.append("watchdog_ioctl = false")
-    if options.pings:
-        lines += ["", "[ping.gateway]", f'targets = ["{client_address()}"]']
-    if options.tls:
-        here = layout.here
-        lines += ["", "[tls]", f'ca = "{layout.tls}/ca.pem"']
-        lines += [f'certificate = "{here}/node.pem"', f'key = "{here}/node.key"']
-    if options.fences:
-        lines += ["", layout.placed(options.fences)]
-    elif options.fencing is not Fencing.NONE:
-        for node in options.node_names:
-            lines += ["", *_fence_device(options, layout, node)]
-    lines += ["", layout.placed(options.groups)] if options.groups else _groups(options, layout)
-    return "\n".join([*lines, ""])
+    return lines
+
+
+def _arbiter(options: Options, layout: Layout) -> list[str]:
+    where = f"disk = {layout.placed(options.arbiter_disk)}" if options.arbiter_disk else ""
+    addresses = ", ".join(f'"{arbiter_address(name)}"' for name in options.arbiter_names)
+    several = f"addresses = [{addresses}]" if options.arbiters > 1 else f"address = {addresses}"
+    lines = ["", "[arbiter]", where or several]
+    lines += [f'settle = "{options.settle}"', 'tie_breaker = "a"']
+    lines += [f'identity = "{layout.here}/arbiter.identity"'] if options.enrolled else []
+    return lines
+
+
+def _link(options: Options, layout: Layout, name: str) -> list[str]:
+    lines = ["", f"[link.{name}]", *map(layout.placed, LINKS[name].lines)]
+    if LINKS[name].network == WIRE:
+        devices = ", ".join(f'{node} = "{layout.wire / node}"' for node in "ab")
+        lines += [f"baud = {options.baud}", f"device = {{ {devices} }}"]
+    return lines
+
+
+def _node(options: Options, layout: Layout, node: str) -> list[str]:
+    addresses = ", ".join(f'{name} = "{_address(node, LINKS[name])}"' for name in options.links if LINKS[name].family)
+    lines = ["", f"[node.{node}]", *([f"address = {{ {addresses} }}"] if addresses else [])]
+    if options.watchdog:
+        lines += [f'watchdog = "{layout.here}/watchdog"', f'watchdog_timeout = "{options.watchdog}"']
+        lines.append("watchdog_ioctl = false")
+    return lines
 
 
 def _groups(options: Options, layout: Layout) -> list[str]:

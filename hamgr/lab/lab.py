@@ -8,6 +8,9 @@
         print(prober.outages())
 
 Everything of a lab lives in namespaces of its own and dies with one process; several labs don't meet.
+
+The file is long and stays one: it is the Python interface that docs/lab.md shows, and `Lab` and its machines call each
+other. Most methods only pass a request on to `hamgr.lab.world`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Core messages to protobuf and back.
 
 Only authenticated bytes come here, yet a body that makes no sense raises ValueError and nothing else.
+
+The file is long and stays one: it mirrors proto/hamgr/v1/cluster.proto, message by message, and decides nothing. A new
+field is added here in two places that stand side by side.
 """
 
 from __future__ import annotations
