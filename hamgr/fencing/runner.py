@@ -35,13 +35,6 @@ class FenceResult:
 
 
 @dataclass(frozen=True, slots=True)
-class MonitorResult:
-    ok: bool
-    detail: str
-    seconds: float
-
-
-@dataclass(frozen=True, slots=True)
 class Answer:
     """What came of a call. code: None if it was not run or had no end. wrong: why it failed, in one line; "" if not."""
 
@@ -141,11 +134,6 @@ class FenceRunner:
             "fencing %s (level %d) %s after %.3f s: %s", node, level + 1, judged.outcome.value, seconds, detail,
         )  # fmt: skip
         return FenceResult(judged.outcome, detail, seconds, attempts)
-
-    async def monitor(self, device: FenceDeviceConfig) -> MonitorResult:
-        """Ask whether the device answers; switches nothing."""
-        answer = await self.ask(device, "monitor")
-        return MonitorResult(not answer.wrong, answer.wrong or "answers", answer.seconds)
 
     async def ask(self, device: FenceDeviceConfig, action: str, timeout: float | None = None) -> Answer:
         """One call that fences nobody: monitor, status, metadata, or on."""

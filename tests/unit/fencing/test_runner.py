@@ -184,11 +184,10 @@ async def test_fencing_goes_on_without_a_worker_and_it_comes_back() -> None:
 async def test_monitor_tells_whether_the_device_answers(box: Machine) -> None:
     bmc = device("fence_hamgr_ipmi", options=box.options(login_timeout="0.5"))
     async with running(bmc) as runner:
-        assert (await runner.monitor(bmc)).ok
+        assert not (await runner.ask(bmc, "monitor")).wrong
         box.bmc.stop()
-        gone = await runner.monitor(bmc)
-        assert not gone.ok
-        assert "cannot be reached" in gone.detail
+        gone = await runner.ask(bmc, "monitor")
+        assert "cannot be reached" in gone.wrong
 
 
 async def test_a_level_that_is_not_configured_fails_by_name() -> None:
