@@ -9,7 +9,6 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from hamgr.guard import addresses
 from hamgr.machine.network import (
     IFA_F_NODAD,
     IFA_F_TENTATIVE,
@@ -31,9 +30,6 @@ log = logging.getLogger(__name__)
 
 MESSAGES_A_TURN = 16
 """Messages that are decoded before others get their turn in the loop, while nobody asks the view."""
-
-RTPROT_KERNEL = 2
-"""Of the routes that come and go with an address (rtnetlink(7))."""
 
 
 class Kernel(Shared):
@@ -187,28 +183,18 @@ class Kernel(Shared):
 
     def add(self, index: int, address: IPInterface, extra: Extra) -> None:
         """Raises OSError: EEXIST when the interface has it already."""
-        if address.version == 4:
-            addresses.promote(index)  # so that it stays when someone removes the primary one
         self._asking.add_address(index, address, extra)
         # The event of an IPv6 address may come only when the kernel has come to its duplicate address detection.
         tentative = IFA_F_TENTATIVE if address.version == 6 and not extra.flags & IFA_F_NODAD else 0
         self._note(Held(index, address, extra.flags | tentative))
 
-    def remove(self, held: Held) -> list[str]:
-        """Returns which others were lost with it, and why. Raises OSError: EADDRNOTAVAIL or ENODEV when it is gone
-        already."""
-        return addresses.take(self._asking.ask, held.index, held.address.network.prefixlen, held.address.packed)
-
-    def put_last(self, held: Held) -> None:
-        """Remove one of `ordered` and add it again as it was, with the routes that somebody made with it as their
-        source. Raises OSError."""
-        from hamgr.machine.netlink import RawRoute
-
-        address, everything = held.address.ip, map(RawRoute, addresses.read_routes(self._asking.ask))
-        routes = [route for route in everything if route.protocol != RTPROT_KERNEL and route.has_source(address)]
-        self.remove(held)
+    def restore(self, held: Held) -> None:
+        """Add one of `ordered` again, exactly as it was. Raises OSError."""
         self._asking.restore_address(held)
-        addresses.put_routes_back(self._asking.ask, routes)
+
+    def ask(self, kind: int, flags: int, body: bytes) -> list[bytes]:
+        """Any request, as `hamgr.guard.addresses` makes them. Raises OSError."""
+        return self._asking.ask(kind, flags, body)
 
     # -- events -------------------------------------------------------------------------------------------------
 

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from hamgr.guard import addresses
 from hamgr.machine.addresses import Kernel
 from hamgr.machine.network import Held, IPAddress
+from hamgr.resources.address import changes
 
 
 def step_behind(kernel: Kernel, address: IPAddress) -> str:
@@ -30,7 +31,7 @@ def step_behind(kernel: Kernel, address: IPAddress) -> str:
         # that look after it (DHCP clients) would begin anew.
         if own is None or (own.secondary and not addresses.promote(held.index)):
             continue
-        kernel.put_last(held)
+        changes.put_last(kernel, held)
         return str(own.address.ip)
     return ""
 

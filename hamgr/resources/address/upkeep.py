@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from hamgr.core.effects import Kind
 from hamgr.machine.addresses import Kernel
 from hamgr.machine.network import IFA_F_TENTATIVE, Card, Extra, Held, IPInterface
+from hamgr.resources.address import changes
 from hamgr.resources.address.conflict import Conflicts
 from hamgr.resources.address.neighbours import Neighbours
 from hamgr.resources.repair_limit import Mends
@@ -189,7 +190,7 @@ class Keeper:
             self._fail(f"someone removes {self._address} from {card.name} again and again: {how_often}")
             return
         try:
-            self._kernel.add(card.index, self._address, self._extra)
+            changes.add(self._kernel, card.index, self._address, self._extra)
         except OSError as error:
             gone = error.errno == errno.ENODEV  # the interface itself goes, and its addresses were told of first
             why = f"someone removed {self._address} from {card.name}; putting it back: {error.strerror}"

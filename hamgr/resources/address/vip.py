@@ -16,6 +16,7 @@ from hamgr.machine.loading import NETLINK, load_beside
 from hamgr.machine.network import IFA_F_DADFAILED, IFA_F_NODAD, IFA_F_TENTATIVE, Card, Extra, Held, IPInterface
 from hamgr.machine.routes import Routes
 from hamgr.machine.spawn import our_turn
+from hamgr.resources.address import changes
 from hamgr.resources.address.conflict import REFUSE
 from hamgr.resources.address.conflict_probe import who_answers
 from hamgr.resources.address.findif import parse, place
@@ -127,7 +128,7 @@ class Vip:
             self._remove([held for held in kernel.held(self._address) if held.index != card.index])
         extra = self._extra(address, card)
         try:
-            kernel.add(card.index, address, extra)
+            changes.add(kernel, card.index, address, extra)
         except OSError as error:
             if error.errno != errno.EEXIST:
                 raise ResourceError(f"can't add {address} to {card.name}: {error.strerror}") from error
@@ -213,7 +214,7 @@ class Vip:
         for held in places:
             where = kernel.name(held.index)
             try:
-                lost = kernel.remove(held)
+                lost = changes.remove(kernel, held)
             except OSError as error:
                 if error.errno not in GONE:
                     raise ResourceError(f"can't remove {held.address} from {where}: {error.strerror}") from error

@@ -22,6 +22,7 @@ PROGRAM = """
 import asyncio, dataclasses, resource, subprocess
 from ipaddress import ip_address, ip_interface, ip_network
 from hamgr.machine import addresses, first_look, netlink
+from hamgr.resources.address import changes
 from hamgr.machine.addresses import Kernel
 from hamgr.machine.network import Extra, Route
 from hamgr.machine.routes import Routes
@@ -119,9 +120,9 @@ def test_requests_need_no_new_file() -> None:
         kernel, routes = Kernel.join(), Routes.join()
         resource.setrlimit(resource.RLIMIT_NOFILE, (0, 0))
         address, route = ip_interface("10.0.0.9/24"), Route(ip_network("172.16.0.0/16"), ip_address("10.0.0.2"))
-        kernel.add(kernel.card("eth1").index, address, Extra())
+        changes.add(kernel, kernel.card("eth1").index, address, Extra())
         routes.add(route)
-        kernel.remove(*kernel.held(address.ip))
+        changes.remove(kernel, *kernel.held(address.ip))
         routes.remove(*routes.to(route.to))
         assert kernel.held(address.ip) == routes.to(route.to) == []
     """)
