@@ -14,7 +14,7 @@ from hamgr.machine.network import IFA_F_TENTATIVE, Card, Extra, Held, IPInterfac
 from hamgr.resources.address import changes
 from hamgr.resources.address.conflict import Conflicts
 from hamgr.resources.address.neighbours import Neighbours
-from hamgr.resources.repair_limit import Mends
+from hamgr.resources.repair_limit import RepairLimit
 from hamgr.resources.resource import Surroundings
 
 log = logging.getLogger(__name__)
@@ -54,7 +54,7 @@ class Keeper:
         self._failed = failed
         self._card: Card | None = None
         self._tasks: dict[str, asyncio.Task[None]] = {}
-        self._mends = Mends()
+        self._repairs = RepairLimit()
 
     @property
     def card(self) -> Card | None:
@@ -186,7 +186,7 @@ class Keeper:
             # Not ours to decide now: maybe the machine slept, and the address is another's.
             self._fail(f"someone removed {self._address} from {card.name}")
             return
-        if card.up and (how_often := self._mends.too_many(asyncio.get_running_loop().time())):
+        if card.up and (how_often := self._repairs.too_many(asyncio.get_running_loop().time())):
             self._fail(f"someone removes {self._address} from {card.name} again and again: {how_often}")
             return
         try:

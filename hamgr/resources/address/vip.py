@@ -24,7 +24,7 @@ from hamgr.resources.address.neighbours import Neighbours
 from hamgr.resources.address.precedence import step_behind
 from hamgr.resources.address.source import SourceRoutes
 from hamgr.resources.address.upkeep import Habits, Keeper
-from hamgr.resources.repair_limit import Mends
+from hamgr.resources.repair_limit import RepairLimit
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 
 log = logging.getLogger(__name__)
@@ -65,7 +65,7 @@ class Vip:
         self._neighbours: Neighbours | None = None
         self._keeper: Keeper | None = None
         self._routes: Routes | None = None
-        self._mends = Mends()
+        self._repairs = RepairLimit()
         self._hindrance = ""
         self.reason = ""
 
@@ -309,7 +309,7 @@ class Vip:
                 return
             if not self._surroundings.may_mend():
                 self._failed(lacks)
-            elif how_often := self._mends.too_many(now):
+            elif how_often := self._repairs.too_many(now):
                 self._failed(f"{lacks}, again and again: {how_often}")
             else:
                 SourceRoutes(self._routes, self._address).settle(index)

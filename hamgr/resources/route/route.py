@@ -12,7 +12,7 @@ from hamgr.machine.addresses import Kernel
 from hamgr.machine.loading import NETLINK, load_beside
 from hamgr.machine.network import MAIN
 from hamgr.machine.routes import Routes
-from hamgr.resources.repair_limit import Mends
+from hamgr.resources.repair_limit import RepairLimit
 from hamgr.resources.resource import ResourceError, ResourceStatus, Surroundings
 from hamgr.resources.route.wanted import Wanted, shown, target
 
@@ -36,7 +36,7 @@ class RouteResource:
         self._failed: Callable[[str], None] = lambda why: None
         self._tools: tuple[Kernel, Routes] | None = None
         self._here = False
-        self._mends = Mends()
+        self._repairs = RepairLimit()
         self.reason = ""
 
     def watch(self, failed: Callable[[str], None]) -> None:
@@ -100,7 +100,7 @@ class RouteResource:
                 return
             if not self._surroundings.may_mend():
                 self._lose(f"someone removed the route {self._wanted}")
-            elif how_often := self._mends.too_many(asyncio.get_running_loop().time()):
+            elif how_often := self._repairs.too_many(asyncio.get_running_loop().time()):
                 self._lose(f"someone removes the route {self._wanted} again and again: {how_often}")
             else:
                 self._wanted.add(kernel, routes)

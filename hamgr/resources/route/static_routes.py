@@ -14,7 +14,7 @@ from hamgr.config.model import RouteConfig
 from hamgr.core.effects import Kind
 from hamgr.machine.addresses import Kernel
 from hamgr.machine.routes import Routes
-from hamgr.resources.repair_limit import MEND_WINDOW, Mends
+from hamgr.resources.repair_limit import REPAIR_WINDOW, RepairLimit
 from hamgr.resources.resource import ResourceError
 from hamgr.resources.route.wanted import Wanted, shown, target
 
@@ -32,7 +32,7 @@ class KeptRoutes:
         self._wanted = [(route.name, _wanted(route)) for route in routes]
         self._tell = tell
         self._tools: tuple[Kernel, Routes] | None = None
-        self._mends = {wanted: Mends() for _, wanted in self._wanted}
+        self._repairs = {wanted: RepairLimit() for _, wanted in self._wanted}
         self._seen: set[Wanted] = set()
         self._told: dict[Wanted, str] = {}
         self._rests_until: dict[Wanted, float] = {}
@@ -69,11 +69,11 @@ class KeptRoutes:
                 return rest
             wanted.route(kernel)  # without its interface nobody has removed it
             removed = wanted in self._seen and wanted not in self._told
-            if removed and (how_often := self._mends[wanted].too_many(now)):
-                self._rests_until[wanted] = now + MEND_WINDOW
-                why = f"someone removes it again and again: {how_often}; hamgr tries again in {MEND_WINDOW:g} s"
+            if removed and (how_often := self._repairs[wanted].too_many(now)):
+                self._rests_until[wanted] = now + REPAIR_WINDOW
+                why = f"someone removes it again and again: {how_often}; hamgr tries again in {REPAIR_WINDOW:g} s"
                 self._say(name, wanted, why)
-                return MEND_WINDOW
+                return REPAIR_WINDOW
             for other in wanted.add(kernel, routes):
                 self._tell(Kind.WARNING, f"route {name}: {shown(kernel, other)} was replaced by {wanted}")
         except ResourceError as error:
