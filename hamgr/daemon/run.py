@@ -117,5 +117,6 @@ async def run(config: Config, node: str) -> int:
 
 def _freeze_objects() -> None:
     """All that lives as long as the daemon is made by now: the collector need not walk it again."""
+    gc.unfreeze()  # `main` froze the first imports with their garbage
     gc.collect()
     gc.freeze()
