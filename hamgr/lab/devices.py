@@ -13,8 +13,9 @@ from pyroute2.netlink.rtnl.ifinfmsg import ifinfmsg
 
 from hamgr.lab.namespaces import LabError
 from hamgr.lab.plan import Port
+from hamgr.machine.interface import IFF_UP
 from hamgr.machine.netlink import NEW, Netlink, encode
-from hamgr.machine.network import IFA_F_NODAD, IFF_UP, Extra
+from hamgr.machine.network import IFA_F_NODAD, Extra
 
 _ADDR_GEN_MODE_NONE = 1
 

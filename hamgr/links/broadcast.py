@@ -11,7 +11,7 @@ import struct
 from hamgr.config.model import LinkConfig
 from hamgr.links.datagram import DatagramLink, Destination, NotYet, Place, new_socket
 from hamgr.links.link import Listener, Local
-from hamgr.machine.network import Interface, Interfaces
+from hamgr.machine.interface import Interface, Interfaces
 
 EVERYBODY = "255.255.255.255"
 """The limited broadcast address (RFC 919, 7), for an interface without one of its own."""

@@ -14,7 +14,7 @@ from typing import Protocol, TypeAlias
 
 from hamgr.config.model import LinkConfig
 from hamgr.links.link import LinkError, Listener
-from hamgr.machine.network import Interface, Interfaces
+from hamgr.machine.interface import Interface, Interfaces
 
 log = logging.getLogger(__name__)
 

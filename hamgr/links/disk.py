@@ -17,7 +17,7 @@ from hamgr.disk.records import NOBODY, SLOTS, State
 from hamgr.disk.ring import FRAME_HEAD, MOST_BYTES, pack
 from hamgr.disk.worker import DOWN, FRAME, LARGEST, PILL, RENEW, UP, WRITTEN, Place
 from hamgr.links.link import Listener, Local
-from hamgr.machine.network import Interfaces
+from hamgr.machine.interface import Interfaces
 
 log = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from typing import Protocol
 from hamgr.config.model import TlsConfig
 from hamgr.links.codec import RejectReason
 from hamgr.links.envelope import Keyring
-from hamgr.machine.network import Interfaces
+from hamgr.machine.interface import Interfaces
 
 
 class LinkError(Exception):

@@ -20,7 +20,7 @@ from hamgr.config.model import LinkConfig
 from hamgr.links.codec import MAX_FRAME
 from hamgr.links.framing import Deframer, enframe
 from hamgr.links.link import LinkError, Listener, Local
-from hamgr.machine.network import Interfaces
+from hamgr.machine.interface import Interfaces
 
 log = logging.getLogger(__name__)
 

@@ -23,7 +23,7 @@ from hamgr.links.codec import MAX_FRAME
 from hamgr.links.datagram import REBIND, NotYet
 from hamgr.links.link import LinkError, Listener, Local
 from hamgr.links.udp import Unicast
-from hamgr.machine.network import Interfaces
+from hamgr.machine.interface import Interfaces
 from hamgr.v1 import cluster_pb2 as pb
 from hamgr.v1 import cluster_pb2_grpc as pb_grpc
 

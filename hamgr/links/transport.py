@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from hamgr.config.model import Config, LinkConfig
 from hamgr.core.messages import Body, Heartbeat, Packet, slot
@@ -16,9 +17,11 @@ from hamgr.links.link import Link, Local
 from hamgr.links.quality import Quality
 from hamgr.links.refusals import Refusals
 from hamgr.machine import first_look
-from hamgr.machine.addresses import Kernel
+from hamgr.machine.interface import Interfaces
 from hamgr.machine.loading import NETLINK, load_beside
-from hamgr.machine.network import Interfaces
+
+if TYPE_CHECKING:
+    from hamgr.machine.addresses import Kernel
 
 LOOK_INTERVAL = 0.02
 """Seconds between two looks at interfaces that go on changing, as when hundreds of addresses are added."""
@@ -170,6 +173,8 @@ class Transport:
     async def follow_interfaces(self) -> None:
         """Tell the links of every change of an interface from now on. This loads pyroute2. Raises OSError."""
         await load_beside(NETLINK)
+        from hamgr.machine.addresses import Kernel
+
         self._kernel = kernel = Kernel.join()
         await kernel.filled()
         kernel.watch_any(self._look_soon)

@@ -8,7 +8,7 @@ from hamgr.config.model import LinkConfig
 from hamgr.links.datagram import DatagramLink, Destination, NotYet, Place, new_socket
 from hamgr.links.link import Listener, Local
 from hamgr.machine.first_look import has_address
-from hamgr.machine.network import Interfaces
+from hamgr.machine.interface import Interfaces
 
 
 class Unicast:

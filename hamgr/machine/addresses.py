@@ -9,17 +9,8 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from hamgr.machine.network import (
-    IFA_F_NODAD,
-    IFA_F_TENTATIVE,
-    Card,
-    Extra,
-    Held,
-    Interface,
-    Interfaces,
-    IPAddress,
-    IPInterface,
-)
+from hamgr.machine.interface import Interface, Interfaces
+from hamgr.machine.network import IFA_F_NODAD, IFA_F_TENTATIVE, Card, Extra, Held, IPAddress, IPInterface
 from hamgr.machine.per_loop import Shared
 from hamgr.machine.spawn import our_turn
 

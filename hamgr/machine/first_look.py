@@ -9,7 +9,7 @@ import os
 import socket
 from collections.abc import Iterator
 
-from hamgr.machine.network import IFF_BROADCAST, IFF_LOWER_UP, Interface, Interfaces
+from hamgr.machine.interface import IFF_BROADCAST, IFF_LOWER_UP, Interface, Interfaces
 
 _PLACES: dict[int, tuple[int, int]] = {socket.AF_INET: (4, 4), socket.AF_INET6: (8, 16)}
 """Offset and size of the address in struct sockaddr_in and sockaddr_in6."""

@@ -37,7 +37,8 @@ from pyroute2.netlink.rtnl.ifinfmsg import ifinfmsg
 from pyroute2.netlink.rtnl.ndmsg import ndmsg
 from pyroute2.netlink.rtnl.rtmsg import RTNH_F_ONLINK, rtmsg_base
 
-from hamgr.machine.network import IFF_LOOPBACK, IFF_LOWER_UP, IFF_UP, Card, Extra, Held, IPAddress, IPInterface, Route
+from hamgr.machine.interface import IFF_LOOPBACK, IFF_LOWER_UP, IFF_UP
+from hamgr.machine.network import Card, Extra, Held, IPAddress, IPInterface, Route
 
 ADDRESS_EVENTS: int = rtnl.RTMGRP_LINK | rtnl.RTMGRP_IPV4_IFADDR | rtnl.RTMGRP_IPV6_IFADDR
 ROUTE_EVENTS: int = rtnl.RTMGRP_IPV4_ROUTE | rtnl.RTMGRP_IPV6_ROUTE

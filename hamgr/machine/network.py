@@ -1,13 +1,12 @@
-"""The network of this machine as values: interfaces, addresses and routes.
+"""The network of this machine as values: cards, addresses and routes.
 
-The first heartbeat needs them, so this file does not import pyroute2, not even for its constants.
+Resources may be built before the first heartbeat, so this file does not import pyroute2.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import ipaddress
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
@@ -15,7 +14,6 @@ IPAddress: TypeAlias = ipaddress.IPv4Address | ipaddress.IPv6Address
 IPInterface: TypeAlias = ipaddress.IPv4Interface | ipaddress.IPv6Interface
 IPNetwork: TypeAlias = ipaddress.IPv4Network | ipaddress.IPv6Network
 
-IFF_UP, IFF_BROADCAST, IFF_LOOPBACK, IFF_LOWER_UP = 0x1, 0x2, 0x8, 0x10000
 IFA_F_SECONDARY, IFA_F_NODAD, IFA_F_DADFAILED, IFA_F_TENTATIVE = 0x01, 0x02, 0x08, 0x40
 
 MAIN = 254
@@ -75,23 +73,6 @@ class Extra:
     label: str = ""
     flags: int = 0
     deprecated: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Interface:
-    """A card with its usable addresses, as a heartbeat link needs it. addresses: IPv4 and IPv6, without the prefix, as
-    `ipaddress` writes them. broadcast: that of its first IPv4 address, which is the machine's own, since those of
-    groups stand behind it (`hamgr.resources.address.precedence`); "" without one."""
-
-    name: str
-    index: int
-    carrier: bool
-    addresses: frozenset[str] = frozenset()
-    broadcast: str = ""
-
-
-Interfaces: TypeAlias = Mapping[str, Interface]
-"""By name."""
 
 
 @dataclass(frozen=True, slots=True)
