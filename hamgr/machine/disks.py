@@ -28,8 +28,8 @@ TAGS = {
 _OPTION = re.compile(r"-([LU])\s*(.+)")
 """LABEL= and UUID= as options of mount(8), which OCF's Filesystem allows in place of the device."""
 
-_UNSAFE = re.compile(r"[^A-Za-z0-9#+.:=@_\x80-\U0010ffff-]")
-"""What udev writes as \\x20 in the names of its links."""
+_UNSAFE = re.compile(r"(?![A-Za-z0-9#+.:=@_-])[\x00-\x7f]")
+"""What udev writes as \\x20 in the names of its links. A range over all of Unicode would take 20 ms to compile."""
 
 
 class Device:
