@@ -313,21 +313,26 @@ class OwnGroups:
         if before is GroupState.STOP_FAILED and state is GroupState.FAILED:
             self._set_state(group, GroupState.STOP_FAILED)  # it was only looked at again
         group.look_at = now + LOOK_AGAIN if group.untold else float("inf")
-        if state is GroupState.STARTED and was_start:
+        if was_start or was_stop:
+            self._ended(now, name, group, state)
+        if state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
+            self._failed(now, name, group)
+        self._due = min(self._due, group.due)
+        self._reconcile(now, name, group)
+
+    def _ended(self, now: float, name: str, group: LocalGroup, state: GroupState) -> None:
+        """Tell how a start or a stop ended."""
+        if state is GroupState.STARTED:
             self._outbox.tell(Kind.GROUP_STARTED, f"{name} runs on {self.me}", self.me, name)
-        elif state is GroupState.STOPPED and was_stop:
+        elif state is GroupState.STOPPED:
             self._outbox.tell(Kind.GROUP_STOPPED, f"{name} is stopped on {self.me}", self.me, name)
         elif state is GroupState.STOP_FAILED:
-            text = f"{name} can't be stopped on {self.me}: {detail}"
+            text = f"{name} can't be stopped on {self.me}: {group.detail}"
             if not group.begun:
                 text += f"; hamgr started nothing of it there since the boot, so {self.me} need not be fenced"
             self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
             if group.begun:
-                self._remember(now, group, f"it can't be stopped: {detail}")
-        elif state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
-            self._failed(now, name, group)
-        self._due = min(self._due, group.due)
-        self._reconcile(now, name, group)
+                self._remember(now, group, f"it can't be stopped: {group.detail}")
 
     def unasked(self, now: float, lease_until: float, name: str, reason: str) -> None:
         """The host can't begin a stop or a probe: no process can be made, say. That is no failure, and is no reason to

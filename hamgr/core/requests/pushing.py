@@ -185,8 +185,12 @@ class Pushing:
         if self._push is not None and self._push.epoch != coordinator.epoch:
             self._lost()
         if coordinator.draft.state.proposed.version:
-            if coordinator.draft.published.proposed == coordinator.draft.state.proposed:
-                self._commit(now, coordinator)
+            if coordinator.draft.published.proposed != coordinator.draft.state.proposed:
+                return
+            if self._push is not None:
+                self._go_on_with_own(now, coordinator, self._push)
+            else:
+                self._go_on_with_inherited(now, coordinator)
         elif self._push is not None and coordinator.draft.state.maintenance:
             self._give_back("a maintenance was begun meanwhile: nothing is changed")
         elif self._push is not None:
@@ -222,35 +226,43 @@ class Pushing:
         if push is not None:
             self._answers.answer(push.requester, False, text)
 
-    def _commit(self, now: float, coordinator: Coordinator) -> None:
-        push = self._push
-        proposed = coordinator.draft.state.proposed
-        if push is not None:
-            absent = self._hindered(coordinator, push)
-            late = [name for name in coordinator.members if not self._stored(name, coordinator, proposed.digest)]
-            votes_still = proposed.removed in coordinator.draft.state.electorates.voters
-            if absent or ((late or votes_still) and now >= push.until):
-                what = "did not store it in time" if absent or late else "could not be taken out of the voters in time"
-                self._take_back(now, coordinator, f"{', '.join(absent or late or [proposed.removed])} {what}")
-                return
-            ready = not late and self._support.stored_by_quorum(coordinator.draft.published.stamp)
-        else:
-            ready = self._support.stored_by_quorum(coordinator.draft.published.stamp)
-            if self._me.spec.two_node:  # where another quorum need not know of it
-                ready = all(
-                    self._stored(peer.name, coordinator, "") or coordinator.evidence.standing(peer) is not None
-                    for peer in self._membership.peers.values()
-                )
-            if ready and not self._runs_nothing(coordinator, proposed):
-                if now >= self._carried_until(now, coordinator):
-                    self._withdraw(coordinator, f"{proposed.removed} may be running something")
-                return
-        if not ready:
+    def _go_on_with_own(self, now: float, coordinator: Coordinator, push: _Push) -> None:
+        """Commit our proposal when every member has stored it; take it back if that comes to no end."""
+        state = coordinator.draft.state
+        absent = self._hindered(coordinator, push)
+        late = [name for name in coordinator.members if not self._stored(name, coordinator, state.proposed.digest)]
+        votes_still = state.proposed.removed in state.electorates.voters
+        if absent or ((late or votes_still) and now >= push.until):
+            what = "did not store it in time" if absent or late else "could not be taken out of the voters in time"
+            self._take_back(now, coordinator, f"{', '.join(absent or late or [state.proposed.removed])} {what}")
+        elif not late and not votes_still and self._support.stored_by_quorum(coordinator.draft.published.stamp):
+            self._commit(coordinator)
+
+    def _go_on_with_inherited(self, now: float, coordinator: Coordinator) -> None:
+        """Commit another coordinator's proposal; withdraw it if the node that it removes stands in the way for long."""
+        state = coordinator.draft.state
+        if not self._known_to_every_quorum(coordinator):
             return
-        if proposed.removed in coordinator.draft.state.electorates.voters:
-            if push is None and now >= self._carried_until(now, coordinator):
-                self._withdraw(coordinator, f"{proposed.removed} could not be taken out of the voters in time")
-            return
+        obstacle = ""
+        if not self._runs_nothing(coordinator, state.proposed):
+            obstacle = "may be running something"
+        elif state.proposed.removed in state.electorates.voters:
+            obstacle = "could not be taken out of the voters in time"
+        if not obstacle:
+            self._commit(coordinator)
+        elif now >= self._carried_until(now, coordinator):
+            self._withdraw(coordinator, f"{state.proposed.removed} {obstacle}")
+
+    def _known_to_every_quorum(self, coordinator: Coordinator) -> bool:
+        if not self._me.spec.two_node:
+            return self._support.stored_by_quorum(coordinator.draft.published.stamp)
+        return all(
+            self._stored(peer.name, coordinator, "") or coordinator.evidence.standing(peer) is not None
+            for peer in self._membership.peers.values()
+        )
+
+    def _commit(self, coordinator: Coordinator) -> None:
+        push, proposed = self._push, coordinator.draft.state.proposed
         coordinator.draft.amend(config=proposed, proposed=ConfigStamp())
         if proposed.added:
             coordinator.view.expect(proposed.added)
