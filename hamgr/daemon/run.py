@@ -10,13 +10,12 @@ import gc
 import logging
 from typing import TYPE_CHECKING
 
-from hamgr.admin.socket_file import AdminError, free
+from hamgr.admin.socket_file import free
 from hamgr.config.model import Config
 from hamgr.core.events import Verb
 from hamgr.daemon.early import Early
 from hamgr.daemon.parts import Part, Parts, Stage
 from hamgr.daemon.signals import end_on_signals, reload_on_hangup
-from hamgr.links.link import LinkError
 from hamgr.machine.loading import load_beside
 from hamgr.machine.spare import spare
 from hamgr.machine.start_priority import calm
@@ -76,7 +75,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(late.unfencing.start, late.unfencing.close, Stage.FENCING),
         Part(late.devices.start, late.devices.close, Stage.FENCING),
         Part(late.readiness.start, late.readiness.close, Stage.CHORES),
-        Part(early.groups.may_start.set),
+        Part(lambda: late.unfencing.after_first_try(early.groups.may_start.set)),
         Part(early.groups.prepare),
         Part(tidy),
         Part(_freeze_objects),
@@ -89,19 +88,19 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
 async def run(config: Config, node: str) -> int:
     """Run the node until it left cleanly or was told twice to end; returns the exit code.
 
-    Raises StoreError, KeyFileError or LinkError before anything was started, and AdminError after the node has left.
+    Raises StoreError, KeyFileError or LinkError before anything was started, and any error of a late part after the
+    node has left.
     """
     early = Early(config, node)
     host, parts = early.host, Parts()
     try:
         await parts.start(early_parts(early))
-        await load_beside("hamgr.daemon.late")  # heartbeats go on meanwhile
-        from hamgr.daemon.late import Late
-
-        late = Late(early)
         try:
-            await parts.start(late_parts(early, late))
-        except (LinkError, AdminError):
+            await load_beside("hamgr.daemon.late")  # heartbeats go on meanwhile
+            from hamgr.daemon.late import Late
+
+            await parts.start(late_parts(early, Late(early)))
+        except Exception:
             # The others have heard us: without a farewell they would fence this machine.
             await host.ask(Verb.LEAVE, "", "", "hamgrd")
             await host.ended.wait()

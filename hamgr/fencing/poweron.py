@@ -115,12 +115,24 @@ class Unfencing:
         self._unready = unready
         self._told = told
         self._done = done
+        self._tried: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._task: asyncio.Task[None] | None = None
 
     def start(self) -> None:
         if devices := tuple(self._devices()):
             self._say(f"waits for {devices[0].name} to let this node in")
             self._task = asyncio.create_task(self._let_in(devices), name="unfencing")
+        else:
+            self._has_tried()
+
+    def after_first_try(self, then: Callable[[], None]) -> None:
+        """For a start that was ordered before anybody knew of these devices. It does not wait for a device that
+        refuses: it must be able to fail, so that its group moves."""
+        self._tried.add_done_callback(lambda _tried: then())
+
+    def _has_tried(self) -> None:
+        if not self._tried.done():
+            self._tried.set_result(None)
 
     async def close(self) -> None:
         if self._task is not None:
@@ -136,9 +148,11 @@ class Unfencing:
                     self._told(device, Kind.POWER_ON_FAILED, text)
                     self._say(text)
                 told = wrong
+                self._has_tried()
                 await asyncio.sleep(PAUSE)
         self._say("")
         self._done()
+        self._has_tried()
 
     def _say(self, reason: str) -> None:
         for group in self._groups:

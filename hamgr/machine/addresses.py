@@ -46,6 +46,8 @@ class Kernel(Shared):
         self._cards_touched = False
         self._own_touched = False
         self._notice: asyncio.Handle | None = None
+        self._stale = True
+        """Events were lost, and no reading of everything has succeeded since."""
         self._read_all()
         self._next_turn = self._loop.call_soon(self._take_some)
         self._loop.add_reader(self._events.socket, self._take_some)
@@ -190,14 +192,16 @@ class Kernel(Shared):
     # -- events -------------------------------------------------------------------------------------------------
 
     def _read_all(self) -> None:
+        self._stale = True
         self._backlog = deque([*self._asking.links(), *self._asking.addresses()])
+        self._stale = False
         self._cards.clear()
         self._held.clear()
         self._ordered = None
 
     def _receive(self) -> None:
         events = self._events.events()
-        if events is None:
+        if events is None or self._stale:
             log.info("netlink: events were lost; reading all addresses anew")
             self._read_all()
         else:

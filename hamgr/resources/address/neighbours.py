@@ -58,7 +58,7 @@ class Neighbours(Shared):
         self._loop = asyncio.get_running_loop()
         self._listeners: dict[IPAddress, list[Heard]] = {}
         self._accepting: dict[IPAddress, bytes] = {}
-        """Each IPv4 address's part of the filter, which is put together anew whenever one comes or goes."""
+        """Each IPv4 address's part of the filter."""
         self._narrowing: asyncio.TimerHandle | None = None
         self._stale = False
         kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import ipaddress
 from collections.abc import Callable
 
@@ -43,7 +44,15 @@ class RouteResource:
         self._failed = failed
 
     async def prepare(self) -> None:
-        return
+        with contextlib.suppress(ResourceError):  # the first operation tries again, and tells
+            await self._ready()
+
+    async def _ready(self) -> tuple[Kernel, Routes]:
+        """It waits only while the daemon starts."""
+        await load_beside(NETLINK)
+        kernel, routes = self._open()
+        await kernel.filled()
+        return kernel, routes
 
     def _open(self) -> tuple[Kernel, Routes]:
         if self._tools is None:
@@ -62,22 +71,19 @@ class RouteResource:
         return self._tools
 
     async def start(self) -> None:
-        await load_beside(NETLINK)
-        kernel, routes = self._open()
+        kernel, routes = await self._ready()
         for other in self._wanted.add(kernel, routes):
             text = f"the route {shown(kernel, other)} was replaced by {self._wanted} (replace = true)"
             self._surroundings.tell(Kind.WARNING, text)
         self._here = True
 
     async def stop(self) -> None:
-        await load_beside(NETLINK)
-        kernel, routes = self._open()
+        kernel, routes = await self._ready()
         self._here = False
         self._wanted.remove(kernel, routes)
 
     async def status(self) -> ResourceStatus:
-        await load_beside(NETLINK)
-        kernel, routes = self._open()
+        kernel, routes = await self._ready()
         if self._here:
             self._changed()
         right, others = self._wanted.found(kernel, routes)

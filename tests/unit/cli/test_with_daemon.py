@@ -293,3 +293,20 @@ def test_the_resources_of_a_group_are_not_tried_while_the_daemon_may_start_it(no
     node.wait(lambda: node.status()["groups"][0]["state"] == "started", "the group")
     assert "refused: group web is started on a" in node.hamgr(*words).stderr
     assert node.runs
+
+
+def test_a_daemon_whose_late_parts_cannot_load_leaves_cleanly(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its first heartbeat is out by then: without a farewell the others would fence its machine."""
+    node = Node(tmp_path)
+    node.hamgr("key", "new", str(tmp_path / "key"))
+    node.hamgr("init", "--node", "a")
+    (tmp_path / "pyroute2.py").write_text("raise ImportError('half installed')")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    daemon = node.start()
+    try:
+        assert daemon.wait(PATIENCE) != 0
+    finally:
+        daemon.kill()
+    log = (tmp_path / "log").read_text()
+    assert "left cleanly" in log
+    assert "half installed" in log

@@ -190,6 +190,16 @@ async def test_groups_wait_until_every_device_has_let_the_node_in(tmp_path: Path
     await unfencing.close()
 
 
+async def test_a_start_that_was_ordered_early_waits_until_the_devices_have_let_the_node_in(tmp_path: Path) -> None:
+    bench = Bench(tmp_path)
+    unfencing = Unfencing(lambda: bench.devices, ["web"], bench.runner, print, bench.tell, print)
+    asked = asyncio.get_running_loop().create_future()
+    unfencing.start()
+    unfencing.after_first_try(lambda: asked.set_result(bench.asked("on")))
+    assert await asyncio.wait_for(asked, 10) == [device.name for device in bench.devices]
+    await unfencing.close()
+
+
 async def test_a_node_without_such_devices_waits_for_nothing(tmp_path: Path) -> None:
     said: list[str] = []
     unfencing = Unfencing(list, ["web"], Bench(tmp_path).runner, lambda group, _: said.append(group), print, print)

@@ -80,6 +80,20 @@ def test_an_event_from_before_an_overrun_does_not_undo_what_is_read_anew() -> No
     """)
 
 
+def test_a_reading_that_fails_after_an_overrun_is_repeated() -> None:
+    holds("""
+        import contextlib
+        netlink.EVENT_BUFFER = 1
+        kernel = Kernel.join()
+        ip(*MANY, "address add 10.0.0.1/24 dev eth1")
+        kernel._asking.close()
+        with contextlib.suppress(OSError):
+            kernel.cards()
+        kernel._asking = netlink.Netlink()
+        assert kernel.held(ip_address("10.0.0.1"))
+    """)
+
+
 def test_hundreds_of_addresses_are_decoded_once_and_few_in_a_turn_of_the_loop() -> None:
     holds("""
         ip(*MANY)
