@@ -35,6 +35,8 @@ class Kernel(Shared):
         self._asking = netlink.Netlink()
         self._backlog: deque[Message] = deque()
         self._filled = asyncio.Event()
+        self.removing = asyncio.Lock()
+        """For those who take turns to remove addresses."""
         self._any_watchers: list[Callable[[], None]] = []
         self._cards: dict[int, Card] = {}
         self._held: dict[IPAddress, dict[tuple[int, IPInterface], Held]] = {}

@@ -199,7 +199,14 @@ class Vip:
 
     async def stop(self) -> None:
         kernel, keeper = await self._ready()
-        keeper.end()
+        # Among hundreds of addresses the kernel needs milliseconds to remove one, so heartbeats leave between two.
+        # Not `our_turn`: an address that must go waits for no script.
+        async with kernel.removing:
+            keeper.end()
+            self._leave(kernel)
+            await asyncio.sleep(0)
+
+    def _leave(self, kernel: Kernel) -> None:
         # As it is held, not as it was added: under another prefix, or on another interface, it would go on being
         # answered.
         if self._routes is not None:

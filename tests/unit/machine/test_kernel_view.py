@@ -140,3 +140,19 @@ def test_requests_need_no_new_file() -> None:
         routes.remove(*routes.to(route.to))
         assert kernel.held(address.ip) == routes.to(route.to) == []
     """)
+
+
+def test_addresses_that_stop_together_leave_one_in_a_turn_of_the_loop() -> None:
+    holds("""
+        from hamgr.config.model import ResourceConfig
+        from hamgr.resources.address.vip import Vip
+        from hamgr.resources.resource import Surroundings
+        ip(*MANY[:20])
+        vips = [Vip(ResourceConfig("v", "vip", {"address": line.split()[2]}), Surroundings()) for line in MANY[:20]]
+        await vips[0].prepare()
+        kernel, counts, stops = Kernel.join(), set(), asyncio.gather(*(vip.stop() for vip in vips))
+        while not stops.done():
+            counts.add(len(list(kernel.everything())))
+            await asyncio.sleep(0)
+        assert counts == set(range(21))
+    """)
