@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import itertools
 import os
 import signal
@@ -81,6 +82,7 @@ class StartMark:
                 await asyncio.to_thread(write)
 
 
+@functools.cache
 def machine_life() -> str:
     """Changes with every boot, and with every start of a container: with the end of all processes."""
     boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()

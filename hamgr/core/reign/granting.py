@@ -35,6 +35,11 @@ class Granting:
         self._groups = {group.name: group for group in self._me.spec.groups}
         self._followers = followers(self._me.spec.groups)
         self._asked_release: set[tuple[str, str]] = set()
+        self._known: dict[Stamp, bool] = {}
+        """Whether a quorum has stored this state: counted once a round, and not for each group."""
+
+    def begin_round(self) -> None:
+        self._known.clear()
 
     def decide(self, now: float, group: GroupSpec, grants: Mapping[str, Grant]) -> tuple[str, ...]:
         """Give the group its node, take it from the others, and let it run if it may. Returns what it waits for."""
@@ -94,7 +99,9 @@ class Granting:
         """What must come before the takeover rule is asked."""
         members, waiting = self._view.members, self._view.connected.waiting
         admitted = members[target].admitted
-        if admitted == Stamp() or not self._stored_by_quorum(admitted):
+        if admitted not in self._known:
+            self._known[admitted] = admitted != Stamp() and self._stored_by_quorum(admitted)
+        if not self._known[admitted]:
             return (f"waits until a quorum has stored the view with {target}",)
         if group.name in grant.keep:
             return ()

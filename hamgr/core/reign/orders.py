@@ -49,6 +49,7 @@ class Orders:
         if self._draft.state.maintenance:
             return self._leave_alone()
         self._alarms.split_brain(groups, members)
+        self._granting.begin_round()
         grants = {node: Grant(set(member.run), set(member.keep)) for node, member in members.items()}
         for group in self._allocation.placing.turns():
             self.waits[group.name] = self._granting.decide(now, group, grants)
