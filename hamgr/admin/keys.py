@@ -11,7 +11,8 @@ from hamgr.core.status import Status
 from hamgr.links.arbiter_names import ARBITER
 from hamgr.links.codec import Codec
 from hamgr.links.keys import KeyFileError, Keys, load_keys
-from hamgr.links.seal import Key
+from hamgr.links.seal import CIPHERS, Key, Method
+from hamgr.machine.loading import load_beside
 from hamgr.v1 import admin_pb2 as pb
 
 log = logging.getLogger(__name__)
@@ -57,6 +58,8 @@ class KeysHandler:
         except KeyFileError as error:
             log.error("the keys stay as they were (asked by %s): %s", operator, error)
             return False, f"the keys stay as they were: {error}"
+        if any(key.method is Method.CHACHA20_POLY1305 for key in keys.keys.values()):
+            await load_beside(CIPHERS)
         if (objection := self._objection(keys)) and not force:
             log.error("the keys stay as they were (asked by %s): %s", operator, objection)
             return False, f"the keys stay as they were: {objection}"

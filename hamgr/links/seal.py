@@ -17,6 +17,9 @@ from typing import TYPE_CHECKING, Any, Protocol
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
+CIPHERS = "cryptography.hazmat.primitives.ciphers.aead"
+"""The first key that encrypts imports this. In the loop of a running daemon, that would hold a heartbeat up."""
+
 KEY_BYTES = 32
 """Bytes of a new key, and the fewest allowed: as long as the HMAC-SHA-256 output (RFC 2104, 3)."""
 
