@@ -70,3 +70,9 @@ def insist(lab: Lab, node: str, *words: str) -> None:
     command = ["hamgr", "--config", str(lab.layout.config), *words]
     asked = partial(lab.node(node).exec, command, check=False, timeout=130)
     lab.wait(lambda: asked().returncode == 0, 20, f"`{words}` to be done")
+
+
+def kinds_when_up(lab: Lab, node: str) -> list[str]:
+    """A daemon answers while it still loads, and a busy machine may make it pause for that."""
+    lab.wait(lambda: "of cluster lab is up" in lab.node(node).log(), 20, f"{node} to finish its start")
+    return kinds(lab, node)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
-from clusters import FAST, insist, kinds, runs, watched
+from clusters import FAST, insist, kinds, kinds_when_up, runs, watched
 
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import SHARED_DISK, VIP
@@ -110,6 +110,7 @@ def test_a_stop_that_hangs_has_the_node_fenced_before_the_group_starts_elsewhere
 
 
 def test_a_flood_of_output_and_children_that_hold_it_change_nothing(cluster: Lab) -> None:
+    before = len(kinds_when_up(cluster, "b"))
     for node in "ab":
         set_mood(cluster, node, "floods")
     with watched(cluster) as prober:
@@ -119,7 +120,8 @@ def test_a_flood_of_output_and_children_that_hold_it_change_nothing(cluster: Lab
         asked = cluster.layout.disk("b") / "asked"
         cluster.wait(lambda: asked.exists() and len(asked.read_text()) > 20, 20, "ten more monitors")
     assert "group-failed" not in kinds(cluster, "b")
-    assert {"paused", "node-dead", "link-down"} & set(kinds(cluster, "b")) == set()
+    assert "paused" not in kinds(cluster, "b")[before:]
+    assert {"node-dead", "link-down"} & set(kinds(cluster, "b")) == set()
     assert left_of(cluster, "b"), "a service goes on when its script ended"
     pid = cluster.layout.daemon_pid("b").read_text().strip()
     memory = cluster.node("b").exec(["grep", "VmHWM", f"/proc/{pid}/status"]).stdout.split()

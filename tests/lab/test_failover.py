@@ -10,7 +10,7 @@ import signal
 import sys
 
 import pytest
-from clusters import FAST, kinds, watched
+from clusters import FAST, kinds, kinds_when_up, watched
 
 from hamgr.lab.lab import Lab
 
@@ -289,7 +289,7 @@ def test_strangers_change_nothing(lab) -> None:
     )
     with watched(cluster) as prober:
         prober.wait_for_answer("a")
-        before = kinds(cluster, "b")
+        before = kinds_when_up(cluster, "b")
         cluster.node("a").exec([sys.executable, "-c", attack])
         cluster.wait(lambda: "dropped" in cluster.node("b").log(), 10, "b to say what it drops")
     assert kinds(cluster, "b") == before

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from clusters import FAST, kinds, watched
+from clusters import FAST, kinds, kinds_when_up, watched
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -199,9 +199,8 @@ def test_keys_are_changed_under_traffic_and_no_heartbeat_is_lost(lab: Callable[.
     with watched(cluster) as prober:
         prober.wait_for_answer("a")
         cluster.wait(lambda: all(kinds(cluster, node).count("link-up") == 2 for node in "ab"), 10, "both links")
-        cluster.wait(lambda: all("of cluster lab is up" in cluster.node(n).log() for n in "ab"), 20, "both starts")
         lost = {node: sum(peer["lost"] for peer in link_report(cluster, node)["peers"]) for node in "ab"}
-        before = {node: kinds(cluster, node) for node in "ab"}
+        before = {node: kinds_when_up(cluster, node) for node in "ab"}
         assert hamgr(cluster, "a", "key", "new", "--method", "chacha20-poly1305").returncode == 0
         early = hamgr(cluster, "a", "key", "activate", "2")
         assert early.returncode == 1
