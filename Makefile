@@ -7,6 +7,8 @@ SEED ?= 1
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 export PATH := $(PATH):/usr/sbin:/sbin
+# The tests start thousands of commands. Without bytecode, each of them compiles hamgr anew.
+unexport PYTHONDONTWRITEBYTECODE
 # Labs mostly wait: two at a time take half as long. What a busy machine made late is tried once more, and told of (R). A
 # broken promise, two owners at once or an acknowledged row that is lost, fails the first time.
 LAB_TESTS = $(BIN)/pytest tests/lab -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise -raR
