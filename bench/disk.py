@@ -41,7 +41,7 @@ from hamgr.lab.shareddisk import attach, detach
 
 NODES = ("a", "b")
 WATCHDOG = 10.0
-"""Seconds: what docs/fencing.md shows."""
+"""Seconds: what docs/watchdog.md shows."""
 
 CONFIG = """
 [cluster]

@@ -83,16 +83,16 @@ def test_events_are_added_to_the_usual_ones(tmp_path: Path) -> None:
 
 def test_the_example_of_the_documentation_is_good(tmp_path: Path) -> None:
     document = (Path(__file__).parents[4] / "docs" / "alerts.md").read_text()
-    lines = document.partition("\nThen,")[0].splitlines()
+    blocks = re.findall(r"^```toml\n(.*?)^```$", document, re.MULTILINE | re.DOTALL)
     path = tmp_path / "hamgr.toml"
-    path.write_text("\n".join([HEAD, *(line.strip() for line in lines if line.startswith("    "))]))
+    path.write_text("\n".join([HEAD, *blocks]))
     assert [alert.name for alert in load(path).alerts] == ["mail", "chat", "pager"]
 
 
 def test_the_documentation_names_what_is_told_of_by_default() -> None:
     document = (Path(__file__).parents[4] / "docs" / "alerts.md").read_text()
-    listed = document.partition('`"default"`: ')[2].partition(";")[0]
-    assert [re.sub(r"\(.*?\)", "", name).strip() for name in listed.split(",")] == [kind.value for kind in ALARMING]
+    listed = document.partition('events in `"default"`')[2].partition("\n\n")[0]
+    assert re.findall(r"`(.*?)`", listed) == [kind.value for kind in ALARMING]
 
 
 EVENTS = 'an array of event names as `hamgr watch` shows them, or "all" and "default"'
