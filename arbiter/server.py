@@ -19,6 +19,8 @@ from arbiter.stores import has_registry, registry_of
 from arbiter.votes.store import StoreError
 from hamgr import __version__
 from hamgr.config.problems import ConfigError
+from hamgr.machine import arguments
+from hamgr.machine.entry_point import run_command
 from hamgr.state.explanations import ExplanationsError
 
 DONE, FAILED, USAGE = 0, 1, 2
@@ -103,8 +105,8 @@ def _given_to_the_service(config: ArbiterConfig) -> Iterator[None]:
                     os.chown(file, owner.st_uid, owner.st_gid, follow_symlinks=False)
 
 
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="hamgr-arbiter", description="One durable vote a cluster, to break ties.")
+def _parser() -> arguments.Parser:
+    parser = arguments.Parser(prog="hamgr-arbiter", description="One durable vote a cluster, to break ties.")
     parser.add_argument("--version", action="version", version=f"hamgr-arbiter {__version__}")
     common = argparse.ArgumentParser(add_help=False)
     common.add_argument("--config", type=Path, help=f"configuration file ({DEFAULT_CONFIG})")
@@ -150,9 +152,18 @@ def _parser() -> argparse.ArgumentParser:
 
 def main(argv: list[str] | None = None) -> int:
     words = sys.argv[1:] if argv is None else argv
-    if not words or words[0] in ("--config",):
+    parser = _parser()
+    if not parser.command_in(words) and (not words or words[0].startswith("--config")):
         words = ["run", *words]
-    options = _parser().parse_args(words)
+    # systemd does not restart the arbiter after exit code 2, and an error of the system may pass.
+    usage = FAILED if parser.command_in(words) == "run" else USAGE
+    return run_command("hamgr-arbiter", lambda: _main(parser.parse_args(words), words), usage=usage)
+
+
+def _main(options: argparse.Namespace, words: list[str]) -> int:
+    if wrong := arguments.fault(words) or arguments.fault_of_names(options):
+        print(f"hamgr-arbiter {options.command}: {wrong}", file=sys.stderr)
+        return USAGE
     logging.basicConfig(stream=sys.stderr, level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     try:
         return _carry_out(load_default(options.config), options)

@@ -19,6 +19,7 @@ from typing import NoReturn, Protocol, TextIO
 
 from fence_agents.metadata import metadata_xml
 from fence_agents.options import Action, Option, OptionKind, standard_options
+from hamgr.machine.entry_point import run_command
 
 EXIT_OK = 0
 EXIT_ERROR = 1
@@ -259,9 +260,16 @@ def _end(_number: int, _frame: object) -> NoReturn:
 
 def run_from_process(agent: Agent) -> int:
     """`run` with this process's arguments and streams: what an agent's `main` calls."""
+    return run_command(agent.name, lambda: _run_until_signal(agent), usage=EXIT_ERROR, interrupted=EXIT_ERROR)
+
+
+def _run_until_signal(agent: Agent) -> int:
     signal.signal(signal.SIGTERM, _end)
     try:
         return run(agent, sys.argv[1:], sys.stdin, sys.stdout, sys.stderr, os.environ)
+    except KeyboardInterrupt:
+        print(f"{agent.name}: {OUTCOME_UNKNOWN}: interrupted", file=sys.stderr)
+        return EXIT_ERROR
     except _Ended:
         print(f"{agent.name}: {OUTCOME_UNKNOWN}: it was ended by SIGTERM", file=sys.stderr, flush=True)
         # Whoever sent it sees that we died of it.

@@ -14,6 +14,7 @@ import re
 import threading
 
 from arbiter.serving.refusals import Refusals
+from hamgr.machine.terminal import Output
 
 _GOSSIP = re.compile(rb"[IW]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ \S+\.cc:\d+\] |WARNING: All log messages before absl::")
 _FAILED = re.compile(rb"ssl_transport_security\.cc:\d+\] Handshake failed with error \w+: (.*)")
@@ -52,7 +53,7 @@ def listen_to_grpc(refusals: Refusals) -> None:
     reading, writing = os.pipe()
     for handler in logging.getLogger().handlers:
         if isinstance(handler, logging.StreamHandler):
-            handler.setStream(os.fdopen(os.dup(behind), "w", buffering=1, encoding="utf-8", errors="replace"))
+            handler.setStream(Output(os.fdopen(os.dup(behind), "w", buffering=1, encoding="utf-8")))
     os.dup2(writing, 2)
     os.close(writing)
     threading.Thread(target=_read, args=(reading, behind, refusals), name="standard error", daemon=True).start()

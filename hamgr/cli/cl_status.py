@@ -18,6 +18,7 @@ from typing import NoReturn
 from hamgr import __version__
 from hamgr.core.cluster import GroupState
 from hamgr.core.status import NodeStatus, Status
+from hamgr.machine import arguments
 
 YES, NO, WRONG, NO_LINK = 0, 1, 11, 13
 
@@ -59,7 +60,7 @@ class Cluster:
         return {self.ping(name): "up" if self.state(name) == "ping" else "dead"}
 
 
-class _Parser(argparse.ArgumentParser):
+class _Parser(arguments.Parser):
     def error(self, message: str) -> NoReturn:
         self.exit(WRONG, f"{self.prog}: {message}\n")
 

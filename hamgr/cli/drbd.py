@@ -16,6 +16,9 @@ from pathlib import Path
 
 from hamgr.admin.drbd_answer import Answer, answer, lacking
 from hamgr.cli.drbd_disks import local_disks
+from hamgr.machine import arguments
+from hamgr.machine.entry_point import run_command
+from hamgr.machine.terminal import printable
 
 PATIENCE = 60.0
 """Seconds until the answer is that nothing is known: a fencing with some attempts fits in."""
@@ -26,12 +29,18 @@ RETRY = 0.5
 
 
 def main(argv: list[str] | None = None) -> int:
-    parser = argparse.ArgumentParser(
+    return run_command("hamgr-drbd-fence", lambda: _main(argv), usage=Answer.UNKNOWN, interrupted=Answer.UNKNOWN)
+
+
+def _main(argv: list[str] | None) -> int:
+    parser = arguments.Parser(
         prog="hamgr-drbd-fence",
         description="DRBD's handler for fence-peer; with `unfence`, for unfence-peer and after-resync-target.",
     )
     parser.add_argument("verb", nargs="?", choices=("fence", "unfence"), default="fence")
-    parser.add_argument("--timeout", type=float, default=PATIENCE, metavar="SECONDS", help="wait so long for an answer")
+    parser.add_argument(
+        "--timeout", type=arguments.seconds, default=PATIENCE, metavar="SECONDS", help="wait so long for an answer"
+    )
     parser.add_argument("--socket", metavar="PATH", help="hamgrd's admin socket (or HAMGR_SOCKET)")
     parser.add_argument("--config", type=Path, metavar="FILE", help="take the admin socket from this file")
     args = parser.parse_args(argv)
@@ -94,6 +103,7 @@ def _ask(args: argparse.Namespace, resource: str, peer: str) -> tuple[Answer, st
 
 def _say(text: str, code: int) -> int:
     """To syslog: what a handler prints is seen by nobody."""
+    text = printable(text)
     syslog.openlog("hamgr-drbd-fence", syslog.LOG_PID, syslog.LOG_DAEMON)
     syslog.syslog(syslog.LOG_WARNING if code == Answer.UNKNOWN else syslog.LOG_NOTICE, f"{text} ({code})")
     print(f"hamgr-drbd-fence: {text} ({code})", file=sys.stderr)

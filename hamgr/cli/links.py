@@ -12,6 +12,7 @@ from typing import Any
 from google.protobuf.message import Message
 
 from hamgr.cli.client import STATUS_TIMEOUT, admin
+from hamgr.machine import terminal
 from hamgr.v1 import admin_pb2 as pb
 
 WATCH_INTERVAL = 1.0
@@ -30,9 +31,11 @@ def links(args: argparse.Namespace) -> int:
             if args.json:
                 print(json.dumps(_plain(report)), flush=True)
             else:
-                clear = _CLEAR if args.watch and sys.stdout.isatty() else ""
-                print(clear + render(report), end="", flush=True)
-            if not args.watch:
+                if args.watch and terminal.is_screen(sys.stdout):
+                    with terminal.own_escape_codes():
+                        sys.stdout.write(_CLEAR)
+                print(render(report), end="", flush=True)
+            if not args.watch or terminal.reader_is_gone():
                 return DONE
             time.sleep(WATCH_INTERVAL)
 

@@ -7,23 +7,24 @@ import sys
 from hamgr.cli.invocation import DONE, FAILED
 from hamgr.cli.main import main as hamgr
 from hamgr.core.cluster import SELECTIONS
+from hamgr.machine.entry_point import run_command
 
 
 def hb_standby() -> int:
     """`hb_standby [all|foreign|local|failback]`: this node gives groups up, and stays ready to take them again."""
-    return _move("hb_standby", "standby", sys.argv[1:])
+    return run_command("hb_standby", lambda: _move("hb_standby", "standby", sys.argv[1:]), usage=FAILED)
 
 
 def hb_takeover() -> int:
     """`hb_takeover [all|foreign|local|failback]`: this node takes groups over."""
-    return _move("hb_takeover", "takeover", sys.argv[1:])
+    return run_command("hb_takeover", lambda: _move("hb_takeover", "takeover", sys.argv[1:]), usage=FAILED)
 
 
 def cl_status() -> int:
     """`cl_status COMMAND`: see hamgr.cli.cl_status."""
-    from hamgr.cli.cl_status import main
+    from hamgr.cli.cl_status import WRONG, main
 
-    return main(sys.argv[1:])
+    return run_command("cl_status", lambda: main(sys.argv[1:]), usage=WRONG)
 
 
 def _move(prog: str, verb: str, words: list[str]) -> int:

@@ -14,6 +14,7 @@ from hamgr.config.linuxha.toml_out import text_of
 from hamgr.config.model import DEFAULT_HA_DIR
 from hamgr.links.keyfile import read_keys, write_keys
 from hamgr.links.keys import KeyFileError
+from hamgr.machine import terminal
 from hamgr.machine.files import create_file
 from hamgr.resources.kinds import RESOURCE_KINDS
 
@@ -27,7 +28,7 @@ def import_directory(args: argparse.Namespace) -> int:
             _make_key_file(draft, directory, args.key_file.absolute())
         text = text_of(draft, directory)
         if args.output is None:
-            sys.stdout.write(text)
+            terminal.write_document(text)
         else:
             _write(args.output, text, args.force)
     except FileExistsError as error:

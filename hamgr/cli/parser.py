@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Any
 
 from hamgr import __version__
-from hamgr.cli import arguments
+from hamgr.machine import arguments
 
 
-def parser_for(given: list[str]) -> argparse.ArgumentParser:
+def parser_for(given: list[str]) -> arguments.Parser:
     """given: the words of the command line. The lab is slow to import, so its options come only if it is named."""
-    parser = argparse.ArgumentParser(prog="hamgr", description="Look after a hamgr cluster.")
+    parser = arguments.Parser(prog="hamgr", description="Look after a hamgr cluster.")
     parser.add_argument("--version", action="version", version=f"hamgr {__version__}")
     parser.add_argument("--socket", metavar="PATH", help="the daemon's admin socket (or HAMGR_SOCKET)")
     parser.add_argument("--config", type=Path, metavar="FILE", help="take the admin socket from this file")
@@ -36,9 +36,7 @@ class _Commands:
     """Adds commands to a parser."""
 
     def __init__(self, parser: argparse.ArgumentParser) -> None:
-        self._all = parser.add_subparsers(
-            dest="command", required=True, metavar="COMMAND", parser_class=arguments.Command
-        )
+        self._all = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
 
     def __call__(self, name: str, function: str, text: str, json: bool = True) -> argparse.ArgumentParser:
         """function: "module:name" below `hamgr`. It takes the parsed arguments and returns the exit code."""

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Announce
 from hamgr.core.status import GroupStatus, GuardStatus, LinkStatus, NodeStatus, Status, runs_another
+from hamgr.machine.terminal import printable
 from hamgr.machine.words import counted, first_few, local_time
 
 _GOOD_STATES = ("online", "self")
@@ -21,7 +22,8 @@ def render(status: Status, colour: bool = False) -> str:
     """The whole status. The first line says whether all is well, or what is wrong."""
     wrong = list(_wrong(status))
     first = f"{status.cluster}: {'all is well' if not wrong else '; '.join(wrong)}"
-    lines = [_paint(first, _RED if wrong else _GREEN, colour), ""]
+    lines = [first, ""]
+    colours = {first: _RED if wrong else _GREEN}
     coordinator = status.coordinator or "nobody"
     quorum = "has quorum" if status.quorate else "NO QUORUM"
     if status.override:
@@ -48,8 +50,9 @@ def render(status: Status, colour: bool = False) -> str:
     waits = [*status.waits, *(f"{group.name}: {wait}" for group in status.groups for wait in group.waits)]
     for title, texts in (("waiting", waits), ("warnings", status.warnings), ("what you can do", _advice(status))):
         if texts:
-            lines += ["", _paint(title, _YELLOW, colour), *(f"  {text}" for text in dict.fromkeys(texts))]
-    return "\n".join(lines) + "\n"
+            colours[title] = _YELLOW
+            lines += ["", title, *(f"  {text}" for text in dict.fromkeys(texts))]
+    return "".join(_paint(printable(line), colours.get(line, "") if colour else "") + "\n" for line in lines)
 
 
 def _troubles(status: Status) -> list[str]:
@@ -235,5 +238,5 @@ def _ago(seconds: float | None) -> str:
     return " (never heard)" if seconds is None else f" ({seconds:.1f} s ago)"
 
 
-def _paint(text: str, code: str, colour: bool) -> str:
-    return f"\x1b[{code}m{text}\x1b[0m" if colour else text
+def _paint(text: str, code: str) -> str:
+    return f"\x1b[{code}m{text}\x1b[0m" if code else text

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import contextlib
 import functools
 import json
-import os
 import signal
 import sys
 from collections.abc import Sequence
@@ -150,7 +148,7 @@ async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, n
     def note(step: Step) -> None:
         steps.append(step)
         if not args.json:
-            _print(_line(step, max(len(one.name) for one in group.resources)))
+            print(_line(step, max(len(one.name) for one in group.resources)), flush=True)
 
     async def hindrance() -> str:
         return await asyncio.to_thread(asks.hindrance)
@@ -174,14 +172,6 @@ async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, n
     return _told(args, group.name, node, steps, halted, code)
 
 
-def _print(line: str) -> None:
-    """Whoever closes the terminal, or reads only the first lines, keeps nothing from being stopped."""
-    try:
-        print(line, flush=True)
-    except OSError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-
-
 class _interruptible:
     """The first SIGINT or SIGTERM ends the trial, which then stops everything; more of them change nothing."""
 
@@ -190,8 +180,7 @@ class _interruptible:
         assert task is not None
 
         def ask() -> None:
-            with contextlib.suppress(OSError):
-                print("stopping what was started ...", file=sys.stderr, flush=True)
+            print("stopping what was started ...", file=sys.stderr, flush=True)
             if not self._asked:
                 self._asked = True
                 task.cancel()
@@ -235,6 +224,9 @@ def _told(args: argparse.Namespace, group: str, node: str, steps: Sequence[Step]
         print(json.dumps(shown))
     else:
         if halted:
-            _print(f"not finished: {halted}")
-        _print(f"{group}: good on {node}, {len(steps)} steps" if good else f"{group}: {count} times a rule was broken")
+            print(f"not finished: {halted}", flush=True)
+        print(
+            f"{group}: good on {node}, {len(steps)} steps" if good else f"{group}: {count} times a rule was broken",
+            flush=True,
+        )
     return code or (DONE if good else FAILED)

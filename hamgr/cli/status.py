@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import sys
 
 from hamgr.cli.invocation import DONE, FAILED, socket_path
+from hamgr.machine import terminal
 
 NO_ANSWER = 2
 """Of `status --check`."""
@@ -35,9 +35,8 @@ def status(args: argparse.Namespace) -> int:
     elif args.check:
         print(render(found).partition("\n")[0])
     else:
-        dull = os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
-        colour = sys.stdout.isatty() and not dull
-        sys.stdout.write(render(found, colour))
+        with terminal.own_escape_codes():
+            sys.stdout.write(render(found, terminal.has_colours(sys.stdout)))
     return FAILED if args.check and not is_well(found) else DONE
 
 
@@ -58,4 +57,6 @@ def watch(args: argparse.Namespace) -> int:
                 print(json.dumps(shown), flush=True)
             else:
                 print(event_line(event.time, event.reporter, said), flush=True)
+            if terminal.reader_is_gone():
+                break
     return DONE

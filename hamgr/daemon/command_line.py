@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import logging
 import os
@@ -20,6 +19,7 @@ from hamgr.config.source import Loaded, load
 from hamgr.daemon.run import RESTART, run
 from hamgr.links.keys import KeyFileError
 from hamgr.links.link import LinkError
+from hamgr.machine import arguments
 from hamgr.machine.logs import log_to
 from hamgr.machine.start_priority import calm
 from hamgr.resources.kinds import RESOURCE_KINDS
@@ -35,7 +35,7 @@ LOOK_AGAIN = 1.0
 
 
 def hamgrd(argv: list[str] | None = None) -> int:
-    parser = argparse.ArgumentParser(prog="hamgrd", description="The node daemon of hamgr.")
+    parser = arguments.Parser(prog="hamgrd", description="The node daemon of hamgr.")
     parser.add_argument("--config", type=Path, default=DEFAULT_CONFIG, help=f"configuration file ({DEFAULT_CONFIG})")
     parser.add_argument("--ha-dir", type=Path, dest="config", metavar="DIR", help="or a directory of Heartbeat's files")
     parser.add_argument("--node", default="", help="this node's name (the host name)")

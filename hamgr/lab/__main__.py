@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import argparse
 import sys
 
 from hamgr.lab.cli import add_arguments, run
+from hamgr.machine import arguments
+from hamgr.machine.entry_point import run_command
 
-parser = argparse.ArgumentParser(prog="hamgr lab")
+parser = arguments.Parser(prog="hamgr lab")
 add_arguments(parser)
-sys.exit(run(parser.parse_args()))
+sys.exit(run_command(parser.prog, lambda: run(parser.parse_args())))

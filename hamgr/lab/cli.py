@@ -23,6 +23,7 @@ from hamgr.lab.namespaces import LabError
 from hamgr.lab.observe import NotAnswering
 from hamgr.lab.plan import ARBITERS, CLIENT, NETWORKS, NODE_NAMES, SHARED_DISK, VIP, Fencing, Options
 from hamgr.lab.watch import LONGEST_GAP_INTERVALS
+from hamgr.machine import terminal
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 _TIMES = ("keepalive", "warntime", "deadtime", "initdead", "lease", "settle")
@@ -74,12 +75,6 @@ def run(args: argparse.Namespace) -> int:
         code: int = args.carry_out(args)
     except LabError as error:
         print(f"hamgr lab {args.lab_command}: {error}", file=sys.stderr)
-        return 1
-    except KeyboardInterrupt:
-        return 130
-    except BrokenPipeError:
-        # The reader left (`| head`); Python's own flush at the end must not complain of it again.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
     return code
 
@@ -238,6 +233,8 @@ def _client(args: argparse.Namespace) -> int:
             if last is None or answer.node != last.node:
                 _tell(f"{answer.node} answers")
             last = answer
+            if terminal.reader_is_gone():
+                break
     return 0
 
 
@@ -246,4 +243,5 @@ def _tell(text: str) -> None:
 
 
 def _demo(args: argparse.Namespace) -> int:
-    return demo.run(args.dir, sys.stdout)
+    with terminal.own_escape_codes():
+        return demo.run(args.dir, sys.stdout)

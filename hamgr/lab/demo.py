@@ -4,7 +4,6 @@ milliseconds.
 
 from __future__ import annotations
 
-import os
 import shutil
 import signal
 import sys
@@ -23,6 +22,7 @@ from hamgr.lab.observe import EventRecord, NotAnswering
 from hamgr.lab.plan import CLIENT, VIP, Options
 from hamgr.lab.timeline import Row
 from hamgr.lab.watch import Prober
+from hamgr.machine.terminal import has_colours
 
 PATIENCE = 15.0
 """Seconds for each step; all steps together stay under the promised minute."""
@@ -57,7 +57,7 @@ class Page:
     def __init__(self, out: TextIO) -> None:
         self._out = out
         terminal = out.isatty()
-        self._colour = terminal and "NO_COLOR" not in os.environ
+        self._colour = has_colours(out)
         self._width = shutil.get_terminal_size((120, 24)).columns if terminal else 160
         self.failed = False
 

@@ -13,6 +13,8 @@ from logging.handlers import QueueHandler, SysLogHandler
 from pathlib import Path
 from typing import TextIO
 
+from hamgr.machine.terminal import printable
+
 WAITING = 10_000
 """Lines that wait for a slow reader at most; later ones are dropped, and counted."""
 
@@ -94,7 +96,7 @@ class LogFile(logging.Handler):
         self._file: int | None = None
 
     def emit(self, record: logging.LogRecord) -> None:
-        line = f"{self.format(record)}\n".encode(errors="replace")
+        line = f"{printable(self.format(record))}\n".encode(errors="replace")
         try:
             os.write(self._open(), line)
         except OSError:
@@ -127,7 +129,7 @@ class Syslog(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         priority = self._facility << 3 | _SEVERITIES.get(record.levelname, 6)
-        line = f"<{priority}>hamgrd[{os.getpid()}]: {self.format(record)}".encode(errors="replace")
+        line = f"<{priority}>hamgrd[{os.getpid()}]: {printable(self.format(record))}".encode(errors="replace")
         for _ in range(2):  # once more over a new socket: the daemon may have been restarted
             try:
                 if self._socket is None:

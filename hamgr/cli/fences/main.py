@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import asyncio
 import json
-import os
 import sys
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
@@ -13,8 +12,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr import __version__
-from hamgr.cli import arguments
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
+from hamgr.machine import arguments, terminal
+from hamgr.machine.entry_point import run_command
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config
@@ -26,10 +26,14 @@ AT_ONCE = 4
 
 
 def main(argv: list[str] | None = None) -> int:
-    if wrong := arguments.fault(sys.argv[1:] if argv is None else argv):
+    return run_command("fence-test", lambda: _main(sys.argv[1:] if argv is None else argv))
+
+
+def _main(words: list[str]) -> int:
+    args = _parser().parse_args(words)
+    if wrong := arguments.fault(words) or arguments.fault_of_names(args):
         print(f"fence-test: {wrong}", file=sys.stderr)
         return USAGE
-    args = _parser().parse_args(argv)
     from hamgr.cli.client import NotAnswering
     from hamgr.config.problems import ConfigError
 
@@ -41,12 +45,10 @@ def main(argv: list[str] | None = None) -> int:
     except NotAnswering as error:
         print(f"fence-test: {error}", file=sys.stderr)
         return FAILED
-    except KeyboardInterrupt:
-        return 130
 
 
 def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(
+    parser = arguments.Parser(
         prog="fence-test",
         description="Try every fence device of the configuration, without switching anything; or shoot a node and"
         " watch. Exit code: 0 all is good, 1 something failed, 2 wrong usage or configuration.",
@@ -65,7 +67,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--live", metavar="NODE", help="SWITCH THIS NODE OFF, and watch the cluster recover")
     parser.add_argument("--yes", action="store_true", help="(identify, live) don't ask for the node's name")
     parser.add_argument(
-        "--timeout", type=float, default=120.0, metavar="S", help="(identify, live) how long to wait (120)"
+        "--timeout", type=arguments.seconds, default=120.0, metavar="S", help="(identify, live) how long to wait (120)"
     )
     return parser
 
@@ -188,8 +190,9 @@ def _told(args: argparse.Namespace, config: Config, node: str, trials: Sequence[
         shown = {"cluster": config.spec.name, "node": node, "good": good, "untried": untried, "notes": notes}
         print(json.dumps(shown | {"trials": [trial.as_dict() for trial in trials]}))
     else:
-        colour = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-        sys.stdout.write(render(trials, colour) + "\n" + "".join(f"{note}\n" for note in notes))
+        with terminal.own_escape_codes():
+            sys.stdout.write(render(trials, terminal.has_colours(sys.stdout)))
+        sys.stdout.write("\n" + "".join(f"{note}\n" for note in notes))
         print(f"{config.spec.name}: {summary(trials, untried)}")
     return DONE if good else FAILED
 

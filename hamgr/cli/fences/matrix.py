@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hamgr.fencing.trial import CHECKS, Trial, Verdict
+from hamgr.machine.terminal import printable
 
 _WORDS = {Verdict.GOOD: "ok", Verdict.WARNING: "warn", Verdict.FAILED: "FAIL", Verdict.SKIPPED: "-"}
 _COLOURS = {Verdict.GOOD: "32", Verdict.WARNING: "33", Verdict.FAILED: "31"}
@@ -45,7 +46,7 @@ def summary(trials: Sequence[Trial], untried: Sequence[str]) -> str:
 
 def _remarks(trial: Trial) -> list[tuple[Verdict, str, str]]:
     told = (Verdict.FAILED, Verdict.WARNING)
-    return [(f.verdict, f.check, f.text) for f in trial.findings if f.verdict in told]
+    return [(f.verdict, f.check, printable(f.text)) for f in trial.findings if f.verdict in told]
 
 
 def _shown(trial: Trial, check: str) -> str:

@@ -143,6 +143,6 @@ def test_without_a_terminal_it_shows_the_moves_and_wants_a_yes(
     daemon = Daemon(*MOVES)
     assert run(monkeypatch, daemon, yes=False) == 2
     assert daemon.asked == []
-    assert capsys.readouterr().err.endswith("without one, say --yes\n")
+    assert capsys.readouterr().err.endswith("without one, add --yes\n")
     assert run(monkeypatch, daemon, yes=False, json=True) == 2
     assert "--json goes with --dry-run or --yes" in capsys.readouterr().err

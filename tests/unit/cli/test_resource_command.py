@@ -130,7 +130,7 @@ def test_json_has_every_step_with_its_time(machine: Machine) -> None:
         (("wbe",), "found group 'wbe', allowed \"web\""),
         (("web", "dsk"), 'found resource \'dsk\', allowed "disk" or "web" or "check"'),
         (("web", "--node", "b"), "found node 'b', allowed \"a\": where group web may run"),
-        (("web",), "asks for a confirmation on a terminal; without one, say --yes"),
+        (("web",), "asks for a confirmation on a terminal; without one, add --yes"),
     ],
 )
 def test_wrong_usage_starts_nothing(machine: Machine, words: tuple[str, ...], said: str) -> None:

@@ -314,7 +314,7 @@ async def test_to_forget_asks_for_the_name(path: Path, capsys: Capsys) -> None:
     async with hosting(path):
         await pair(path, capsys, "office")
         assert await command(path, "forget", "office") == 1
-        assert "without one, say --yes" in capsys.readouterr().err
+        assert "without one, add --yes" in capsys.readouterr().err
         assert await command(path, "forget", "nowhere", "--yes") == 1
         assert "there is no cluster 'nowhere' here; there are: office" in capsys.readouterr().err
 

@@ -63,7 +63,7 @@ async def test_a_restore_needs_the_server_stopped_and_a_word_when_there_is_somet
         assert await command(path, "restore", str(file), "--yes") == 2
         assert "another hamgr-arbiter uses it" in capsys.readouterr().err
     assert await command(path, "restore", str(file)) == 1
-    assert "say --yes" in capsys.readouterr().err
+    assert "add --yes" in capsys.readouterr().err
     before = identity_of(tmp_path)
     assert await command(path, "restore", str(file), "--yes", "--new-store") == 0
     assert "`hamgr arbiter accept` in each cluster" in capsys.readouterr().out
