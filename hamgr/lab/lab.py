@@ -176,7 +176,8 @@ class Lab:
     def __init__(self, options: Options | None = None, directory: Path | None = None) -> None:
         """directory: must not exist (or be an empty one); a fresh temporary one when None."""
         self.options = options or Options()
-        self.layout = Layout(directory or Path(tempfile.gettempdir()) / f"hamgr-lab-{secrets.token_hex(4)}")
+        directory = directory or Path(tempfile.gettempdir()) / f"hamgr-lab-{secrets.token_hex(4)}"
+        self.layout = Layout(directory.absolute())  # its machines have other working directories
         self.environment = lab_environment(sys.executable, os.environ)
         self._shell: subprocess.Popen[str] | None = None
         self._disk: subprocess.Popen[str] | None = None
@@ -444,7 +445,8 @@ def _is_world(pid: int, directory: Path) -> bool:
         command = Path(f"/proc/{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
     except FileNotFoundError:
         return False
-    return "hamgr.lab.world" in command and str(directory) in command
+    # By any name of the directory: relative, or through a link.
+    return "hamgr.lab.world" in command and os.path.realpath(directory) in map(os.path.realpath, filter(None, command))
 
 
 def _kill_and_wait(pid: int) -> None:
