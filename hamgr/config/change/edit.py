@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import tomllib
 from collections.abc import Iterator, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
@@ -56,10 +57,12 @@ def with_node(text: str, new: NewNode) -> str:
 
 
 def _with_table(text: str, kind: str, name: str, table: Table) -> str:
-    """The text with this table behind the others of its kind; at the end, where those are written with dotted keys
-    (`node.a.address.lan = "10.0.0.1"`), for what follows a header belongs to it."""
+    """The text with this table behind the others of its kind, in their style; at the end if it has no place there."""
     wanted = tomllib.loads(text)
     wanted.setdefault(kind, {})[name] = table.unwrap()
+    for dotted in _with_dotted_lines(text, kind, name, table.unwrap()):
+        if _same(_read(dotted), wanted, kind):
+            return dotted
     root = _parse(text)
     if kind not in root:
         root[kind] = tomlkit.table(is_super_table=True)
@@ -76,12 +79,41 @@ def _with_table(text: str, kind: str, name: str, table: Table) -> str:
     raise EditError(f"[{kind}.{name}] has no place in this file: first give each table of [{kind}] its own header")
 
 
+def _with_dotted_lines(text: str, kind: str, name: str, values: Mapping[str, Any]) -> Iterator[str]:
+    """Candidates for a file with lines such as `node.a.address.lan = "10.0.0.1"` or `fence.a = { ... }`.
+
+    tomlkit would put a header between them, and all lines below a header belong to its table.
+    """
+    key = tomlkit.key([kind, name]).as_string()
+    for sibling in reversed(list(re.finditer(rf"(?m)^{kind}\.([^=\n]+)=.*?(\r?)$", text))):
+        lines = _dotted(key, values) if "." in sibling[1] else [f"{key} = {_one_line(values)}"]
+        yield text[: sibling.end()] + "".join(f"\n{line}{sibling[2]}" for line in lines) + text[sibling.end() :]
+
+
+def _dotted(key: str, value: Any) -> list[str]:
+    if not isinstance(value, Mapping) or not value:
+        return [f"{key} = {_one_line(value)}"]
+    return [line for name, one in value.items() for line in _dotted(f"{key}.{tomlkit.key(name).as_string()}", one)]
+
+
+def _one_line(value: Any) -> str:
+    if not isinstance(value, Mapping):
+        return str(tomlkit.item(value).as_string())
+    pairs = ", ".join(f"{tomlkit.key(name).as_string()} = {_one_line(one)}" for name, one in value.items())
+    return f"{{ {pairs} }}" if pairs else "{}"
+
+
 def _read(text: str) -> dict[str, Any] | None:
     """None if it is no TOML."""
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError:
         return None
+
+
+def _same(found: dict[str, Any] | None, wanted: dict[str, Any], kind: str) -> bool:
+    """Also in the order of one kind's tables: that is the rank of nodes."""
+    return found is not None and found == wanted and list(found[kind]) == list(wanted[kind])
 
 
 def _inline(values: Mapping[str, Any]) -> InlineTable:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import tomllib
+from pathlib import Path
 
 import pytest
 
@@ -70,6 +71,17 @@ def test_a_node_comes_and_goes_however_the_tables_are_written(nodes: str, device
     del wanted["node"]["a"]
     wanted["fence"].pop("a", None)
     assert tomllib.loads(without_node(new, "a")) == wanted
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n"])
+def test_the_ten_lines_get_two_more_of_their_own_style(end: str) -> None:
+    text = (Path(__file__).parents[4] / "docs" / "example-small.toml").read_text().replace("\n", end)
+    new = with_node(text, NewNode("c", {"lan": "10.0.0.3"}, {}, "fence_x", {"ip": "10.0.9.23"}))
+    assert [line for line in new.split(end) if line not in text] == [
+        'node.c.address.lan = "10.0.0.3"',
+        'fence.c = { node = "c", agent = "fence_x", options = { ip = "10.0.9.23" } }',
+    ]
+    assert without_node(new, "c") == text
 
 
 def test_an_own_interface_makes_a_table_of_one_for_all() -> None:
