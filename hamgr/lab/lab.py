@@ -173,6 +173,8 @@ class BmcHandle:
 class Lab:
     """A cluster in namespaces. As a context manager it is up inside and gone after, whatever happens."""
 
+    _WORLD = "hamgr.lab.world"
+
     def __init__(self, options: Options | None = None, directory: Path | None = None) -> None:
         """directory: must not exist (or be an empty one); a fresh temporary one when None."""
         self.options = options or Options()
@@ -249,7 +251,7 @@ class Lab:
         if any(directory.iterdir()):
             raise LabError(f"{directory} is not empty: is a lab up there? `hamgr lab down` takes it down")
         try:
-            files.write(self.options, self.layout)
+            self._write_files()
             self._start_world(detached)
         except BaseException:
             self.down()
@@ -371,6 +373,9 @@ class Lab:
             return False
         return "ifname" in listed
 
+    def _write_files(self) -> None:
+        files.write(self.options, self.layout)
+
     def _check_tools(self) -> None:
         tools = ["unshare", "nsenter", "ip", "nft", "mount"]
         tools += ["ipmi_sim"] if self.options.fencing is Fencing.IPMI else []
@@ -393,7 +398,7 @@ class Lab:
                 os.close(descriptor)
 
     def _start_world_with(self, detached: bool, held: Sequence[int]) -> None:
-        command = [sys.executable, "-m", "hamgr.lab.world", str(self.layout.directory)]
+        command = [sys.executable, "-m", self._WORLD, str(self.layout.directory)]
         with self.layout.log("world").open("ab") as log:
             self._shell = subprocess.Popen(
                 new_world([*command, *(["--detached"] if detached else [])], is_rootless()),

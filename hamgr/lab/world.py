@@ -28,7 +28,7 @@ from hamgr.lab.bmc import Bmc, BmcError
 from hamgr.lab.files import BMC_USER
 from hamgr.lab.links import LINKS, WIRE
 from hamgr.lab.namespaces import LabError, children, new_machine, only_child, wake_visitors
-from hamgr.lab.plan import Fencing, Layout, Options, bmc_address, ports
+from hamgr.lab.plan import Fencing, Layout, Options, Port, bmc_address, ports
 from hamgr.lab.power import PowerWire
 from hamgr.lab.switch import Switch
 from hamgr.lab.watchdog import StandInWatchdog
@@ -76,7 +76,23 @@ class World:
             "wire": self._order_wire,
         }
         self._wire: subprocess.Popen[str] | None = None
-        self._switch = Switch([bmc_address(node) for node in self._options.node_names])
+        self._switch = Switch([self.bmc_address(node) for node in self._options.node_names])
+
+    # A world with other machines overrides the next four methods.
+    def ports(self, machine: str) -> tuple[Port, ...]:
+        return ports(machine)
+
+    def bmc_address(self, node: str) -> str:
+        return bmc_address(node)
+
+    def first_machines(self) -> list[str]:
+        """The machines that are on when the lab is up."""
+        nodes = [name for name in self._options.node_names if name in self._options.powered_nodes]
+        return [name for name in self._options.machine_names if name not in self._options.node_names] + nodes
+
+    def first_process(self, machine: str) -> list[str]:
+        """The command of PID 1. It reads a line when its network cards are there, and then prints "booted"."""
+        return [sys.executable, "-m", "hamgr.lab.machine", str(self._layout.directory), machine]
 
     def build(self) -> None:
         """Bring up what the options say. Raises LabError when something of it does not come."""
@@ -94,11 +110,9 @@ class World:
                 self._bmcs[node] = self._new_bmc(node, wire)
         if any(LINKS[name].network == WIRE for name in self._options.links):
             self._wire = self._lay_wire()
-        nodes = [name for name in self._options.node_names if name in self._options.powered_nodes]
-        others = [name for name in self._options.machine_names if name not in self._options.node_names]
         # All are started before any is waited for: nodes that boot together see one another within
         # `initdead`.
-        starting = [(name, self._start(name)) for name in [*others, *nodes]]
+        starting = [(name, self._start(name)) for name in self.first_machines()]
         for name, machine in starting:
             self._await_boot(name, machine)
 
@@ -134,7 +148,7 @@ class World:
         if machine is None:
             return
         began = time.monotonic()
-        self._switch.darken(ports(name))
+        self._switch.darken(self.ports(name))
         disk = self._shared_disk_of(name)
         if disk is not None:
             shareddisk.lose_power(disk, machine.pid)
@@ -180,7 +194,7 @@ class World:
         """Pull a cable out, or put it back: the machine's card loses its carrier, or finds it again."""
         machine, network = str(request["machine"]), str(request["network"])
         self._check_port(machine, network)
-        (port,) = [port for port in ports(machine) if port.network == network]
+        (port,) = [port for port in self.ports(machine) if port.network == network]
         self._switch.darken((port,)) if not plugged else self._switch.light(port)
 
     def _loss(self, request: Request) -> None:
@@ -200,7 +214,7 @@ class World:
         return True
 
     def _start(self, name: str) -> RunningMachine:
-        command = [sys.executable, "-m", "hamgr.lab.machine", str(self._layout.directory), name]
+        command = self.first_process(name)
         with self._layout.log(f"{name}-machine").open("ab") as log:
             shell = subprocess.Popen(
                 new_machine(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True
@@ -214,7 +228,7 @@ class World:
         self._on[name] = machine
         if name in self._wires:
             self._wires[name].show(on=True)
-        self._switch.plug(ports(name), pid)
+        self._switch.plug(self.ports(name), pid)
         assert shell.stdin is not None
         shell.stdin.write("go\n")
         shell.stdin.flush()
@@ -260,7 +274,7 @@ class World:
     def _new_bmc(self, node: str, wire: PowerWire) -> Bmc:
         bmc = Bmc(
             name=f"bmc-{node}",
-            address=bmc_address(node),
+            address=self.bmc_address(node),
             port=BMC_PORT,
             username=BMC_USER,
             password=self._layout.bmc_password.read_text().strip(),
@@ -309,7 +323,7 @@ class World:
 
     def _check_port(self, machine: str, network: str) -> None:
         self._known(machine)
-        networks = [port.network for port in ports(machine)]
+        networks = [port.network for port in self.ports(machine)]
         if network not in networks:
             raise LabError(f"{machine} has no link {network!r}; it has {', '.join(networks)}")
 
@@ -333,10 +347,10 @@ def _log(text: str) -> None:
     print(f"{time.monotonic():.3f} {text}", file=sys.stderr, flush=True)
 
 
-def main() -> None:
+def main(kind: type[World] = World) -> None:
     layout = Layout(Path(sys.argv[1]))
     try:
-        world = World(layout)
+        world = kind(layout)
         world.build()
     except LabError as error:
         print(f"failed: {error}", flush=True)
