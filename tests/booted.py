@@ -157,7 +157,12 @@ class Booted:
         if self._unshare is not None:
             self._unshare.kill()
             self._unshare.wait()
-        deadline = time.monotonic() + 10
-        remove = ["unshare", "--mount", "sh", "-c", REMOVE, "sh", self._cgroup]
-        while subprocess.run(remove, capture_output=True).returncode != 0 and time.monotonic() < deadline:
-            time.sleep(0.05)
+        remove_control_group(self._cgroup)
+
+
+def remove_control_group(name: str) -> None:
+    """With all groups in it, as soon as their processes are gone."""
+    deadline = time.monotonic() + 10
+    remove = ["unshare", "--mount", "sh", "-c", REMOVE, "sh", name]
+    while subprocess.run(remove, capture_output=True).returncode != 0 and time.monotonic() < deadline:
+        time.sleep(0.05)

@@ -1,0 +1,13 @@
+"""The blocks that no test can run here."""
+
+from __future__ import annotations
+
+from manual.pages import RUN, Block
+
+CANNOT_RUN: list[tuple[str, str, str]] = [
+    # The page, a piece of the block's text, the reason.
+]
+
+
+def must_run(block: Block) -> bool:
+    return block.language in RUN and not any(page == block.page and text in block.text for page, text, _ in CANNOT_RUN)
