@@ -17,7 +17,7 @@ from hamgr.admin.drbd_answer import Answer
 from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.core.messages import DrbdOutdate, DrbdOutdated, Packet
 from hamgr.core.status import NodeStatus, Status
-from hamgr.machine.words import HEARD, OFF
+from hamgr.machine.words import HEARD, OFF, in_state
 from hamgr.resources import execution
 
 log = logging.getLogger(__name__)
@@ -102,7 +102,7 @@ class DrbdPeerHandler:
             return Verdict(Answer.OFF, f"{peer} is off: {node.state}")
         if node.state == "left":
             return Verdict(Answer.UNREACHABLE, f"{peer} has left the cluster cleanly: nothing runs there")
-        return Verdict(Answer.UNKNOWN, f"{peer} is {node.state}, and not confirmed off yet")
+        return Verdict(Answer.UNKNOWN, f"{in_state(peer, node.state)}, and is not confirmed off yet")
 
     async def _ask(self, peer: str, order: DrbdOutdate) -> DrbdOutdated | None:
         """What the peer says; None when it says nothing for a while: then the same order is sent again."""

@@ -16,7 +16,7 @@ from hamgr.core.messages import FenceTrialAsked, FenceTrialTold, Packet
 from hamgr.core.status import Status
 from hamgr.fencing.trial import Trial
 from hamgr.fencing.trial_codec import read, write
-from hamgr.machine.words import HEARD
+from hamgr.machine.words import HEARD, in_state
 
 log = logging.getLogger(__name__)
 
@@ -88,7 +88,7 @@ class FenceHandler:
         while patience > 0:
             peer = next(node for node in self._status().nodes if node.name == tester)
             if peer.state not in HEARD:
-                return Tried(tester, device.name, None, f"{tester} is {peer.state}")
+                return Tried(tester, device.name, None, in_state(tester, peer.state))
             told = await self._asked.ask(tester, peer.incarnation, order.request, order, REPEAT)
             if told is not None:
                 return self._read(tester, device, told)

@@ -14,7 +14,7 @@ from hamgr.admin.convert import group_to_proto
 from hamgr.admin.peer_requests import IncomingRequests, Links, OutgoingRequests
 from hamgr.core.messages import Inquiry, InquiryTold, Packet
 from hamgr.core.status import Balance, Status
-from hamgr.machine.words import HEARD
+from hamgr.machine.words import HEARD, in_state
 from hamgr.v1 import admin_pb2 as pb
 
 REPEAT = 0.5
@@ -98,7 +98,7 @@ class InquiryHandler:
         """What the one that leads says to it; asked once. Raises Unanswered."""
         leader = next((node for node in status.nodes if node.name == status.coordinator), None)
         if leader is None or leader.state not in HEARD:
-            gone = f"{leader.name} decides, and is {leader.state}" if leader is not None else "nobody decides now"
+            gone = in_state(f"coordinator {leader.name}", leader.state) if leader is not None else "nobody decides now"
             raise Unanswered(f"{gone}; `hamgr status` says what is awaited")
         order = Inquiry(self._asked.number(), about, groups)
         told = await self._asked.ask(leader.name, leader.incarnation, order.request, order, REPEAT)

@@ -12,13 +12,15 @@ import itertools
 import logging
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hamgr.admin.chunks import MOST_PARTS, Chunks, Incoming, TooLong, pack
 from hamgr.admin.peer_requests import Links
+from hamgr.admin.push_warnings import warnings_here, worded
 from hamgr.admin.running_node import RunningNode
+from hamgr.config.advice.warnings import warnings
 from hamgr.config.change.difference import Change, change, impossible
-from hamgr.config.change.switch_config import unwritable
+from hamgr.config.change.switch_config import keep_running_text, unwritable
 from hamgr.config.local import check_local
 from hamgr.config.model import Config
 from hamgr.config.problems import ConfigError, Problem
@@ -28,7 +30,7 @@ from hamgr.core.electorate import ARBITER
 from hamgr.core.events import ConfigStaged, Verb
 from hamgr.core.messages import ConfigPart, ConfigVerdict, Packet
 from hamgr.links.envelope import Envelope
-from hamgr.machine.words import GONE
+from hamgr.machine.words import GONE, in_state
 from hamgr.resources.first_probe import first_look, new_groups
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.state.writer import Writer
@@ -55,6 +57,7 @@ class Verdict:
     node: str
     problems: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +117,7 @@ class PushHandler:
         self._changes = {new.digest: change(self._config, new)}
         nodes = {node.name: node for node in self._core.status().nodes}
         removed = self._changes[new.digest].removed
-        verdicts = await asyncio.gather(
+        own, *others = await asyncio.gather(
             self._judge_and_keep(text, check_only),
             *(
                 self._deliver(name, node.incarnation, node.state, name in removed, chunks)
@@ -122,7 +125,9 @@ class PushHandler:
                 if name != self._node
             ),
         )
-        return Staged(new.digest, tuple(verdicts))
+        # Each node would say the same of the text itself, so this node alone says it.
+        of_text = worded(await asyncio.to_thread(warnings, new))
+        return Staged(new.digest, (replace(own, warnings=(*of_text, *own.warnings)), *others))
 
     async def switch(self, digest_of_text: str, operator: str) -> tuple[bool, str]:
         """Ask the cluster to switch to what was staged: done, and a sentence."""
@@ -137,16 +142,17 @@ class PushHandler:
         return await asyncio.to_thread(pack, next(self._pushes), text, check_only, self._envelope.close)
 
     async def _deliver(self, name: str, life: int, state: str, removed: bool, chunks: Chunks) -> Verdict:
+        it_is = in_state("it", state)
         if state in GONE and removed:
-            return Verdict(name, notes=(f"it is {state}, and belongs to the cluster no more",))
+            return Verdict(name, notes=(f"{it_is}, and this push removes it",))
         if state in GONE and not self._config.spec.two_node:
-            return Verdict(name, notes=(f"it is {state}: it is brought there when it is back",))
+            return Verdict(name, notes=(f"{it_is}: it gets the file when it is back",))
         if state in GONE:
             why = "of two nodes without an arbiter each is a quorum by its own file, so both must be there"
-            return Verdict(name, (f"it is {state}: {why}",))
+            return Verdict(name, (f"{it_is}: {why}",))
         if state in ("dead", "unseen"):
             how = f"start hamgrd there, or have it off: hamgr fence {name}, or hamgr fence ack {name}"
-            return Verdict(name, (f"it is {state}, and may be running something: {how}",))
+            return Verdict(name, (f"{it_is}, and may be running something: {how}",))
         return await self._carry(name, life, chunks)
 
     async def _carry(self, name: str, life: int, chunks: Chunks) -> Verdict:
@@ -169,7 +175,7 @@ class PushHandler:
                         life, taken = present, 0  # it started anew, and knows nothing of the parts
                     continue
                 if answer.judged:
-                    return Verdict(name, answer.problems, answer.notes)
+                    return Verdict(name, answer.problems, answer.notes, answer.warnings)
                 taken, patience = answer.taken, PATIENCE
                 parts = chunks.closed if answer.opens else chunks.plain
         finally:
@@ -241,7 +247,9 @@ class PushHandler:
             verdict = await self._judge_and_keep(text, incoming.check_only)
         except ValueError as error:
             verdict = Verdict(self._node, (f"the text did not arrive well: {error}",))
-        answer = ConfigVerdict(incoming.push, incoming.count, True, _cut(verdict.problems), verdict.notes, True)
+        answer = ConfigVerdict(
+            incoming.push, incoming.count, True, _cut(verdict.problems), verdict.notes, True, _cut(verdict.warnings)
+        )
         if self._incoming.get(sender) == (life, incoming):
             self._judged[sender] = answer
             self._links.send(sender, life, answer)
@@ -270,12 +278,13 @@ class PushHandler:
         notes = tuple(f"group {group} is started anew: it gets another resource" for group in found.restarted)
         if leaves:
             notes = ("it leaves the cluster, and its hamgrd ends",)
+        risks = () if missed or leaves else await warnings_here(self._config, new, self._node)
         if not check_only:
             staged = digest(text)
             if reason := await self._keep(StagedRecord(staged, idle, text)):
                 return Verdict(self._node, (f"it can't be kept: {reason}",))
             self._core.post(ConfigStaged(staged, idle))
-        return Verdict(self._node, (), notes)
+        return Verdict(self._node, (), notes, risks)
 
     def _judge(self, text: bytes, missed: bool) -> tuple[Config, list[Problem], Change]:
         path = self._config.path
@@ -302,6 +311,10 @@ class PushHandler:
 
     async def _keep(self, record: StagedRecord) -> str:
         """Have it on disk; "" or why that failed."""
+        try:
+            await asyncio.to_thread(keep_running_text, self._config)
+        except OSError as error:
+            return str(error)
         done: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._disk.write(record, lambda reason: None if done.done() else done.set_result(reason))
         return await done

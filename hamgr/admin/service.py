@@ -106,7 +106,9 @@ class Service(admin_pb2_grpc.AdminServicer):
     async def StageConfig(self, request: pb.StageConfigRequest, context: Any) -> pb.StageConfigReply:
         staged = await self._handlers.push.stage(request.text, request.check_only)
         verdicts = [
-            pb.ConfigVerdictOfNode(node=verdict.node, problems=verdict.problems, notes=verdict.notes)
+            pb.ConfigVerdictOfNode(
+                node=verdict.node, problems=verdict.problems, notes=verdict.notes, warnings=verdict.warnings
+            )
             for verdict in staged.verdicts
         ]
         return pb.StageConfigReply(digest=staged.digest, verdicts=verdicts)

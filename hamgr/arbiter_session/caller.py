@@ -49,7 +49,7 @@ class Caller:
             self.codec.reload(fresh.keys.keys, fresh.keys.active)
         assert self._identity is not None
         if time.time() >= self._identity.ends:
-            ended = utc_minute(self._identity.ends)
+            ended = f"{utc_minute(self._identity.ends)}, if this machine's clock is right"
             raise IdentityError(f"{self._file}: found a certificate that expired at {ended}: `hamgr join` with a token")
         if where not in self._channels:
             self._channels[where] = self._secure(where, self._identity)

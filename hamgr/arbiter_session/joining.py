@@ -11,6 +11,7 @@ import json
 import os
 import socket
 import ssl
+import time
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
@@ -25,6 +26,8 @@ from hamgr.links.identity import ARBITER_NAME, Identity
 from hamgr.links.issuing import named, new_secret, private_pem
 from hamgr.links.stream import target
 from hamgr.links.token import Token
+from hamgr.links.wall_clocks import doubt_of_clocks
+from hamgr.machine.words import clock_here, utc_minute
 
 PATIENCE = 10.0
 """Seconds for one address."""
@@ -104,6 +107,8 @@ def _first(
 
 def _explained(error: ssl.SSLError) -> str:
     reason = error.reason or str(error)
+    if doubt := doubt_of_clocks(getattr(error, "verify_message", "")):
+        return doubt
     if "CERTIFICATE_EXPIRED" in reason:
         return "our certificate has expired; join anew with a token"
     return f"no TLS with this arbiter ({reason})"
@@ -150,7 +155,9 @@ def _check(pem: str, shown: bytes, fingerprint: bytes) -> None:
     if not good:
         raise ValueError("its certificate is not of the token's authority: somebody is in between")
     if not own.not_valid_before_utc <= datetime.now(UTC) < own.not_valid_after_utc:
-        raise ValueError("its certificate is not valid now; compare the clocks")
+        begins, ends = (utc_minute(at.timestamp()) for at in (own.not_valid_before_utc, own.not_valid_after_utc))
+        valid = f"its certificate is valid from {begins} to {ends}"
+        raise ValueError(f"{valid}, but {clock_here(time.time())}; compare the clocks")
 
 
 def _identity(reply: dict[str, Any], key: str, joining: tuple[str, ...], where: str) -> Identity:

@@ -18,6 +18,7 @@ from hamgr.links.codec import Codec, Rejected
 from hamgr.links.counters import Counters
 from hamgr.links.identity import IdentityError
 from hamgr.links.stream import REDIAL, log_end, target
+from hamgr.links.wall_clocks import doubt_of_clocks
 from hamgr.v1 import arbiter_pb2_grpc as pb_grpc
 from hamgr.v1 import cluster_pb2 as pb
 
@@ -239,5 +240,5 @@ class ArbiterSession:
 def _said(error: grpc.aio.AioRpcError) -> str:
     """What went wrong, without gRPC's own story around it."""
     told = error.details() or error.code().name
-    last = _STORY.sub("", told)
+    last = doubt_of_clocks(told) or _STORY.sub("", told)
     return "no connection came about in time" if last == "tcp handshaker shutdown" else last

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import sys
 import time
@@ -29,6 +30,8 @@ POLL = 0.2
 def config(args: argparse.Namespace) -> int:
     if args.verb == "withdraw":
         return _withdraw(args)
+    if args.verb == "undo":
+        return _undo(args)
     file: Path = args.file or config_path(args)
     try:
         text = file.read_bytes()
@@ -36,6 +39,33 @@ def config(args: argparse.Namespace) -> int:
         print(f"hamgr config: {file}: {error.strerror}", file=sys.stderr)
         return USAGE
     return push(args, text)
+
+
+def _undo(args: argparse.Namespace) -> int:
+    """Push the configuration that ran before. It passes the same checks as any other."""
+    from hamgr.cli.changed_lines import changed_lines
+    from hamgr.config.change.switch_config import previous_of
+
+    file: Path = args.file or config_path(args)
+    previous = previous_of(file)
+    if not previous.exists():
+        return tell_answer(args, pb.Answer(text=f"there is no push to undo: {previous} does not exist"), "config undo")
+    now, before = file.read_bytes(), previous.read_bytes()
+    if not is_running(args, now):
+        text = f"{file} has changes that were not pushed. To go back anyway, run: hamgr config push {previous}"
+        return tell_answer(args, pb.Answer(text=text), "config undo")
+    if not args.json:
+        with contextlib.suppress(ValueError):  # the push says what is wrong with the text
+            print(changed_lines(now.decode(), before.decode(), str(file)))
+    return push(args, before)
+
+
+def is_running(args: argparse.Namespace, text: bytes) -> bool:
+    """Whether this node's hamgrd runs exactly this text."""
+    from hamgr.config.toml import digest
+
+    status = _status(socket_path(args))
+    return any(node.name == status.node and node.config == digest(text) for node in status.nodes)
 
 
 def _withdraw(args: argparse.Namespace) -> int:
@@ -106,14 +136,19 @@ def _status(path: Path) -> Status:
 def _show(verdicts: Iterable[pb.ConfigVerdictOfNode]) -> None:
     for verdict in verdicts:
         if not verdict.problems:
-            print(f"{verdict.node}: ok" + "".join(f"; {note}" for note in verdict.notes))
+            print(f"{verdict.node}: ok" + "".join(f"; {note}" for note in verdict.notes), flush=True)
         for problem in verdict.problems:
             print(f"{verdict.node}: {problem}", file=sys.stderr)
+        for warning in verdict.warnings:
+            print(f"{verdict.node}: warning: {warning}", file=sys.stderr)
 
 
 def _end(args: argparse.Namespace, done: bool, text: str, staged: pb.StageConfigReply) -> int:
     if args.json:
-        nodes = {v.node: {"problems": list(v.problems), "notes": list(v.notes)} for v in staged.verdicts}
+        nodes = {
+            v.node: {"problems": list(v.problems), "notes": list(v.notes), "warnings": list(v.warnings)}
+            for v in staged.verdicts
+        }
         print(json.dumps({"done": done, "text": text, "digest": staged.digest, "nodes": nodes}))
     if not done:
         print(f"hamgr {args.command}: refused: {text}", file=sys.stderr)

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import argparse
-import difflib
 import sys
 
-from hamgr.cli.client import STATUS_TIMEOUT, admin
-from hamgr.cli.config import push
-from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path
-from hamgr.config.toml import digest
-from hamgr.v1 import admin_pb2 as pb
+from hamgr.cli.changed_lines import changed_lines
+from hamgr.cli.config import is_running, push
+from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path
 
 
 def node(args: argparse.Namespace) -> int:
@@ -32,12 +29,12 @@ def node(args: argparse.Namespace) -> int:
     except (EditError, ValueError) as error:
         print(f"hamgr node: {file}: {error}", file=sys.stderr)
         return USAGE
-    if why := _not_what_runs(args, digest(old)):
+    if not is_running(args, old):
+        why = "is not what hamgrd runs: push it first (hamgr config push), or take your edits back"
         print(f"hamgr node: refused: {file} {why}", file=sys.stderr)
         return FAILED
     if not args.json:
-        change = difflib.unified_diff(old.decode().splitlines(), new.splitlines(), str(file), "after", lineterm="", n=1)
-        print("\n".join(change))
+        print(changed_lines(old.decode(), new, str(file)))
     code = push(args, new.encode())
     if code == DONE and not args.check and not args.json:
         _say_what_is_next(args, str(file))
@@ -49,17 +46,10 @@ def _pairs(words: list[str], option: str) -> dict[str, str]:
     for word in words:
         name, equals, value = word.partition("=")
         if not (name and equals and value):
-            raise ValueError(f"{option}: found {word!r}, allowed NAME=VALUE")
+            shown = "another form" if option == "--fence-option" else repr(word)  # it may be a password
+            raise ValueError(f"{option}: found {shown}, allowed NAME=VALUE")
         found[name] = value
     return found
-
-
-def _not_what_runs(args: argparse.Namespace, digest_of_file: str) -> str:
-    """Why the file can't be built upon; "" when hamgrd runs just that."""
-    with admin(socket_path(args)) as stub:
-        status = stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT)
-    own = next(node.config for node in status.nodes if node.name == status.node)
-    return "" if own == digest_of_file else "is not what hamgrd runs: push it first (hamgr config push), or put it back"
 
 
 def _say_what_is_next(args: argparse.Namespace, file: str) -> None:

@@ -103,7 +103,7 @@ def _add_upkeep(command: _Commands) -> None:
     config = command(
         "config", "cli.config:config", "`config push`: bring a configuration to all nodes; all switch to it, or none"
     )
-    config.add_argument("verb", choices=("push", "withdraw"), help="withdraw: take a push back that comes to no end")
+    config.add_argument("verb", choices=("push", "undo", "withdraw"), help="withdraw: cancel a push that hangs")
     config.add_argument("file", nargs="?", type=Path, help="FILE: the configuration (/etc/hamgr/hamgr.toml)")
     config.add_argument("--check", action="store_true", help="only have every node check it")
     arbiter = command(

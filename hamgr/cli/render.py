@@ -9,7 +9,7 @@ from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Announce
 from hamgr.core.status import GroupStatus, GuardStatus, LinkStatus, NodeStatus, Status, runs_another
 from hamgr.machine.terminal import printable
-from hamgr.machine.words import counted, first_few, local_time
+from hamgr.machine.words import counted, different_keys, first_few, in_state, local_time
 
 _GOOD_STATES = ("online", "self")
 _RED, _GREEN, _YELLOW = "31", "32", "33"
@@ -122,7 +122,8 @@ def _wrong_with_nodes(status: Status) -> Iterator[str]:
     own = next((node.config for node in status.nodes if node.state == "self"), "")
     for node in status.nodes:
         if node.state not in _GOOD_STATES:
-            yield f"node {node.name} is {node.state}"
+            causes = [one for one in different_keys(node.name, status.node) if _warns(status, one)]
+            yield in_state(f"node {node.name}", node.state) + "".join(f" ({cause})" for cause in causes)
         if node.unfit:
             yield f"node {node.name} can't run groups ({node.unfit})"
         if node.unready:
@@ -132,6 +133,10 @@ def _wrong_with_nodes(status: Status) -> Iterator[str]:
         for link in node.links:
             if not link.up and node.state in _GOOD_STATES:
                 yield f"link {link.link} to {node.name} is down"
+
+
+def _warns(status: Status, beginning: str) -> bool:
+    return any(warning.startswith(beginning) for warning in status.warnings)
 
 
 def _wrong_with_fencing(status: Status) -> Iterator[str]:
@@ -160,6 +165,8 @@ def _advice(status: Status) -> list[str]:
     if status.maintenance and not status.pushing:
         advice.append("when the work is done: hamgr maintenance off")
     for node in status.nodes:
+        if node.state == "left":
+            advice.append(f"to bring {node.name} back, run there: systemctl start hamgrd")
         if node.standby:
             advice.append(f"let {node.name} run groups again: hamgr online {node.name}")
     if status.role == "learning":

@@ -310,6 +310,8 @@ class Config:
     """By node."""
     digest: str = ""
     """Of the text that it was read from (`hamgr.config.toml.digest`); nodes that run other texts are told of."""
+    text: bytes = field(default=b"", repr=False, compare=False)
+    """That text, which the file may no longer hold. Empty for Heartbeat's files."""
 
     def devices(self, node: str, level: int) -> tuple[FenceDeviceConfig, ...]:
         """The devices of one fence level (from 0, as the core counts: the n-th level that the node has)."""

@@ -44,13 +44,13 @@ def load(path: Path, kinds: Kinds | None, node: str = "") -> Loaded:
     """
     if not path.is_dir():
         config = toml.load(path, kinds)
-        return Loaded(config, _this_node(config, node))
+        return Loaded(config, this_node(config, node))
     # Loaded here: most clusters have a hamgr.toml.
     from hamgr.config.linuxha.build import config_of
     from hamgr.config.linuxha.this_machine import this_machine
 
     config, draft = config_of(path, this_machine(node), kinds)
-    return Loaded(config, _this_node(config, node), tuple(draft.notes), draft.located)
+    return Loaded(config, this_node(config, node), tuple(draft.notes), draft.located)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ def places(path: Path, kinds: Kinds | None) -> Places:
     )
 
 
-def _this_node(config: Config, node: str) -> str:
+def this_node(config: Config, node: str) -> str:
     """Host names ignore case, and a node may be called by its whole one (RFC 1123, uname -n)."""
     known = {name.lower(): name for name in config.spec.names}
     host = node or socket.gethostname()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import tomllib
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -70,7 +71,7 @@ def load(path: Path, kinds: Kinds | None = None) -> Config:
 
 def parse(text: bytes, path: Path, kinds: Kinds | None = None) -> Config:
     """As `load`, of what is or shall be in `path`."""
-    return build(path, _tables(text, path), kinds, digest(text))
+    return replace(build(path, _tables(text, path), kinds, digest(text)), text=text)
 
 
 def build(path: Path, tables: dict[str, Any], kinds: Kinds | None, digest_of_text: str) -> Config:

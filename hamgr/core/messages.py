@@ -253,6 +253,7 @@ class ConfigVerdict:
     problems: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     opens: bool = False
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

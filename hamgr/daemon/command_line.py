@@ -11,11 +11,11 @@ from pathlib import Path
 
 from hamgr import __version__
 from hamgr.admin.socket_file import AdminError
-from hamgr.config.change.switch_config import put_in_place
+from hamgr.config.change.switch_config import kept_config, put_in_place
 from hamgr.config.local import hindrances, local_warnings, other_manager
 from hamgr.config.model import DEFAULT_CONFIG
 from hamgr.config.problems import ConfigError, NotYet
-from hamgr.config.source import Loaded, load
+from hamgr.config.source import Loaded, load, this_node
 from hamgr.daemon.run import RESTART, run
 from hamgr.links.keys import KeyFileError
 from hamgr.links.link import LinkError
@@ -44,9 +44,13 @@ def hamgrd(argv: list[str] | None = None) -> int:
     options = parser.parse_args(argv)
     lines = log_to(sys.stderr, logging.DEBUG if options.debug else logging.INFO)
     try:
-        loaded = _load(options.config, options.node)
-        if _switched(loaded):
-            node = loaded.node
+        # A push also replaces a file that somebody has left half edited, and that does not load.
+        kept = kept_config(options.config)
+        node = _switched(Loaded(kept, this_node(kept, options.node))) if kept else ""
+        if not node:
+            loaded = _load(options.config, options.node)
+            node = _switched(loaded)
+        if node:
             loaded = _load(options.config, node)
             log.info("%s is the pushed configuration (%s) now", options.config, loaded.config.digest)
             if node not in loaded.config.spec.names:
@@ -86,7 +90,7 @@ def _load(path: Path, node: str) -> Loaded:
             time.sleep(LOOK_AGAIN)
 
 
-def _switched(loaded: Loaded) -> bool:
-    """Was a configuration committed that is put into the file only now?"""
+def _switched(loaded: Loaded) -> str:
+    """Puts a committed configuration into the file, and returns this node's name; "" if none was waiting."""
     config, node = loaded.config, loaded.node
-    return config.path.is_file() and node in config.spec.names and put_in_place(config, node)
+    return node if config.path.is_file() and node in config.spec.names and put_in_place(config, node) else ""

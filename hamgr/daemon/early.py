@@ -52,7 +52,7 @@ class Early:
         self.links = Transport(config, name, self.codec, self._received, host.link_changed)
         self.doubles = Doubles(name, functools.partial(host.group_told, "", Kind.SPLIT_BRAIN))
         self.links.counters = self.doubles
-        host.link_warnings = lambda: (*self.doubles.warnings(), *self.links.refusals.warnings())
+        host.link_warnings = lambda: (*self.doubles.warnings(), *self.links.warnings())
 
         self.health = Health(host.health_changed)
         self.pinger = Pinger(config.pings, self.health.pinged)

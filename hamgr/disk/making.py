@@ -26,6 +26,7 @@ from hamgr.disk.records import (
     encode_header,
 )
 from hamgr.disk.signatures import HEAD_BYTES, found_on
+from hamgr.machine.words import about
 
 ASK_TIMEOUT = 10.0
 _BLKID_NOTHING = 2
@@ -115,6 +116,8 @@ def _last_written(device: Device, header: Header) -> str:
         except Damaged:
             continue
         last = max(last, lease.at_us if lease is not None else 0)
+    if (ahead := last / 1e6 - time.time()) > 1:
+        return f", last written by a node whose clock is at least {about(ahead)} ahead"
     return f", last written {time.time() - last / 1e6:.0f} s ago" if last else ""
 
 

@@ -52,6 +52,12 @@ def warnings(config: Config, node: str) -> list[ConfigWarning]:
     ]
 
 
+def pushed(config: Config, node: str) -> list[str]:
+    """The warnings for `hamgr config push`, with the mistakes for which a push is not refused."""
+    missing = (*_credentials(config, node), *_password_files(config, node))
+    return [*(f"{one.key}: {_said(one)}" for one in missing), *(f"{w.key}: {w.text}" for w in warnings(config, node))]
+
+
 def unready(config: Config, node: str, speaks: int) -> dict[str, str]:
     """Place in the configuration -> what is wrong with it on this machine, as far as somebody should mend it now.
 
@@ -185,9 +191,12 @@ def _give_way() -> None:
 
 
 def main() -> int:
-    _give_way()
-    config, node, speaks = pickle.loads(base64.b64decode(sys.stdin.buffer.read()))
-    print(json.dumps(unready(config, node, speaks)))
+    facts = pickle.loads(base64.b64decode(sys.stdin.buffer.read()))
+    if sys.argv[1:] == ["pushed"]:  # an administrator waits for it
+        print(json.dumps(pushed(*facts)))
+    else:
+        _give_way()
+        print(json.dumps(unready(*facts)))
     return 0
 
 

@@ -179,7 +179,7 @@ class Lab:
         """directory: must not exist (or be an empty one); a fresh temporary one when None."""
         self.options = options or Options()
         directory = directory or Path(tempfile.gettempdir()) / f"hamgr-lab-{secrets.token_hex(4)}"
-        self.layout = Layout(directory.absolute())  # its machines have other working directories
+        self.layout = Layout(Path(os.path.abspath(directory)))  # its machines have other working directories
         self.environment = lab_environment(sys.executable, os.environ)
         self._shell: subprocess.Popen[str] | None = None
         self._disk: subprocess.Popen[str] | None = None

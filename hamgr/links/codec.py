@@ -211,14 +211,14 @@ class Codec:
 def _clocks_out(clocks: Clocks | None) -> pb.Timing | None:
     if clocks is None:
         return None
-    return pb.Timing(stamp_us=clocks.stamp_us, echo_us=clocks.echo_us, held_us=clocks.held_us)
+    return pb.Timing(stamp_us=clocks.stamp_us, echo_us=clocks.echo_us, held_us=clocks.held_us, wall_s=clocks.wall_s)
 
 
 def _clocks_in(packet: pb.Packet) -> Clocks | None:
     if not packet.HasField("timing"):
         return None
     timing = packet.timing
-    return Clocks(timing.stamp_us, timing.echo_us, timing.held_us)
+    return Clocks(timing.stamp_us, timing.echo_us, timing.held_us, timing.wall_s)
 
 
 def _parse(payload: bytes) -> pb.Packet:

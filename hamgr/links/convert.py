@@ -487,9 +487,16 @@ _BODIES: dict[type[core.Body], tuple[str, _Out, _In]] = {
             problems=body.problems,
             notes=body.notes,
             opens=body.opens,
+            warnings=body.warnings,
         ),
         lambda body: core.ConfigVerdict(
-            body.push, body.taken, body.judged, tuple(body.problems), tuple(body.notes), body.opens
+            body.push,
+            body.taken,
+            body.judged,
+            tuple(body.problems),
+            tuple(body.notes),
+            body.opens,
+            tuple(body.warnings),
         ),
     ),
     core.FenceNews: (

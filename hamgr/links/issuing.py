@@ -11,7 +11,10 @@ from cryptography.x509.oid import NameOID
 
 CA_DAYS = 3650
 CLOCKS_DIFFER = timedelta(hours=1)
-"""A new certificate is valid from a little before now, for nodes whose clocks are behind."""
+"""A peer may find this much earlier than we do that its certificate has ended."""
+
+BACKDATED = timedelta(hours=26)
+"""A new certificate is valid from before now. A clock that was set in the wrong time zone is at most this far off."""
 
 Secret = ec.EllipticCurvePrivateKey
 
@@ -38,7 +41,7 @@ def certificate_for(
 ) -> x509.CertificateBuilder:
     now = datetime.now(UTC)
     builder = x509.CertificateBuilder().subject_name(name).issuer_name(issuer).public_key(public)
-    builder = builder.not_valid_before(now - CLOCKS_DIFFER).not_valid_after(now + valid)
+    builder = builder.not_valid_before(now - BACKDATED).not_valid_after(now + valid)
     return builder.serial_number(x509.random_serial_number())
 
 

@@ -20,11 +20,13 @@ JITTER_SHARE = 16
 @dataclass(frozen=True, slots=True)
 class Clocks:
     """What a heartbeat says on its link. stamp_us: the sender's clock when it was sealed. echo_us: the newest stamp of
-    the receiver that the sender has from this link (0: none); held_us: how long ago it came."""
+    the receiver that the sender has from this link (0: none); held_us: how long ago it came.
+    wall_s: the sender's time in seconds since 1970 (0: not told)."""
 
     stamp_us: int
     echo_us: int = 0
     held_us: int = 0
+    wall_s: int = 0
 
 
 class Quality:
@@ -47,11 +49,11 @@ class Quality:
         self.frames_out += 1
         self.bytes_out += size
 
-    def clocks(self, now_us: int) -> Clocks:
+    def clocks(self, now_us: int, wall_s: int = 0) -> Clocks:
         """What the next heartbeat on this link shall say."""
         if not self._stamp_us:
-            return Clocks(now_us)
-        return Clocks(now_us, self._stamp_us, now_us - self._stamped_at_us)
+            return Clocks(now_us, wall_s=wall_s)
+        return Clocks(now_us, self._stamp_us, now_us - self._stamped_at_us, wall_s)
 
     def arrived(self, now_us: int, size: int, life: int, sequence: int, clocks: Clocks | None) -> None:
         """Note an authenticated frame that is no replay. life: the sender's incarnation."""

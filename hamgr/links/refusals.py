@@ -10,6 +10,8 @@ from collections.abc import Callable
 
 from hamgr.config.model import Config
 from hamgr.links.codec import RejectReason
+from hamgr.links.wall_clocks import doubt_of_clocks
+from hamgr.machine.words import different_keys
 
 OVER = 30.0
 """Seconds after which a cause that was not seen again counts as mended."""
@@ -33,6 +35,13 @@ class Refusals:
         }
         self._seen: dict[str, float] = {}
         """Sentence -> when it was true last."""
+        self._heard: dict[str, float] = {}
+        self._anonymous: dict[str, tuple[float, str]] = {}
+        """A link without addresses -> when a frame with another key came last, and from where."""
+
+    def heard(self, peer: str) -> None:
+        """A frame of this peer was accepted."""
+        self._heard[peer] = self._clock()
 
     def received(self, link: str, reason: RejectReason, source: str, sender: str = "") -> None:
         """A frame was refused. sender: who says to have sent it, if it has this cluster's key."""
@@ -46,6 +55,8 @@ class Refusals:
             self._note(f"{peer or source} speaks for another cluster with this one's key: give each its own key")
         elif reason is RejectReason.UNAUTHENTICATED and peer:
             self._note(self._keys(peer))
+        elif reason is RejectReason.UNAUTHENTICATED and not any(on == link for on, _address in self._peers):
+            self._anonymous[link] = (self._clock(), source)
 
     def refused(self, peer: str, reason: str) -> None:
         """A peer wants no stream of ours, or has not proven who it is."""
@@ -56,6 +67,8 @@ class Refusals:
             found = f"{peer} belongs to another cluster, which has the same key"
         elif reason == RejectReason.UNKNOWN_NODE.value:
             found = f"{peer} has no node {self._node}: it was removed, or not added there yet"
+        elif doubt := doubt_of_clocks(reason):
+            found = f"{self._node} refuses {peer}: {doubt}"
         elif any(word in reason.lower() for word in ("certificate", "verification")):
             found = f"{self._node} and {peer} do not accept each other's certificates; do both have the same ca?"
         if found:
@@ -63,10 +76,24 @@ class Refusals:
 
     def warnings(self) -> tuple[str, ...]:
         now = self._clock()
-        return tuple(text for text, at in self._seen.items() if now - at < OVER)
+        certain = [text for text, at in self._seen.items() if now - at < OVER]
+        return (*certain, *(text for peer, text in self._guesses(now).items() if self._keys(peer) not in certain))
+
+    def _guesses(self, now: float) -> dict[str, str]:
+        """On a broadcast, a serial line or a disk, a refused frame names no sender. It may be any silent peer's."""
+        found = {}
+        for link in self._config.links:
+            at, source = self._anonymous.get(link.name, (-OVER, ""))
+            for peer in link.peers(self._node) if now - at < OVER else ():
+                if at - self._heard.get(peer, float("-inf")) > self._config.spec.timing.deadtime:
+                    found[peer] = (
+                        f"{different_keys(peer, self._node)[1]}: link {link.name} gets packets with another key from"
+                        f" {source}; compare {self._config.key_file} on both nodes"
+                    )
+        return found
 
     def _keys(self, peer: str) -> str:
-        return f"{peer} and {self._node} have different keys: copy the right {self._config.key_file} to the other one"
+        return f"{different_keys(peer, self._node)[0]}: copy the right {self._config.key_file} to the other one"
 
     def _note(self, text: str) -> None:
         self._seen.pop(text, None)

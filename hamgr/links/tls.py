@@ -19,6 +19,7 @@ from hamgr.config.model import TlsConfig
 from hamgr.links.envelope import Keyring
 from hamgr.links.fallback_certificates import FallbackCertificates, is_fallback
 from hamgr.links.issuing import CLOCKS_DIFFER
+from hamgr.machine.words import clock_here
 
 log = logging.getLogger(__name__)
 
@@ -71,6 +72,7 @@ def read_certificates(config: TlsConfig, node: str, now: datetime, ended: bool =
         raise TlsError(f"{config.certificate}: found another issuer, allowed a certificate that {config.ca} signed")
     if now < own.not_valid_before_utc or (now >= own.not_valid_after_utc and not ended):
         valid = f"{own.not_valid_before_utc:%Y-%m-%d %H:%M} to {own.not_valid_after_utc:%Y-%m-%d %H:%M} UTC"
+        valid += f" ({clock_here(now.timestamp())})"
         raise TlsError(f"{config.certificate}: found a certificate valid from {valid}, allowed one that is valid now")
     issuers = [authority for authority in authorities if _issued([own, *between][-1], authority)]
     last = max((issuer.not_valid_after_utc for issuer in issuers), default=own.not_valid_after_utc)

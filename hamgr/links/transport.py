@@ -16,6 +16,7 @@ from hamgr.links.kinds import LINK_KINDS, SLOW
 from hamgr.links.link import Link, Local
 from hamgr.links.quality import Quality
 from hamgr.links.refusals import Refusals
+from hamgr.links.wall_clocks import WallClocks
 from hamgr.machine import first_look
 from hamgr.machine.interface import Interfaces
 from hamgr.machine.loading import NETLINK, load_beside
@@ -53,6 +54,7 @@ class Transport:
         self._muted = False
         self.counters = Counters()
         self.refusals = Refusals(config, node)
+        self.wall_clocks = WallClocks(node)
         self.states = {link.name: LinkState(link) for link in config.links if node in link.nodes}
         self._local = Local(node, config.tls, config.spec.name, codec)
         quick = [name for name, state in self.states.items() if state.config.kind not in SLOW]
@@ -114,13 +116,18 @@ class Transport:
             if name not in self._links:
                 continue
             quality = self.quality[to, name]
-            frame = self._codec.seal(name, packet, quality.clocks(now_us) if beats else None)
+            wall_s = self.wall_clocks.to_send(to, name, now_us / 1e6) if beats and to_incarnation else 0
+            frame = self._codec.seal(name, packet, quality.clocks(now_us, wall_s) if beats else None)
             if len(frame) > MAX_FRAME:
                 # The peer would refuse it, and end a stream that brought it.
                 self.failed(name, f"a {type(body).__name__} of {len(frame)} bytes, allowed {MAX_FRAME}")
                 continue
             quality.sent(len(frame))
             self._links[name].send(to, frame, about)
+
+    def warnings(self) -> tuple[str, ...]:
+        """For the status."""
+        return (*self.refusals.warnings(), *self.wall_clocks.warnings(time.monotonic()))
 
     def mute(self) -> None:
         """Send nothing anymore, ever; not what waits either."""
@@ -149,6 +156,9 @@ class Transport:
             return reason
         now_us = time.monotonic_ns() // 1000
         quality.arrived(now_us, len(frame), packet.incarnation, unsealed.sequence, unsealed.clocks)
+        self.refusals.heard(packet.sender)
+        if unsealed.clocks is not None:
+            self.wall_clocks.heard(packet.sender, unsealed.clocks.wall_s, now_us / 1e6)
         self._deliver(link, packet)
         return None
 

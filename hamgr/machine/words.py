@@ -15,6 +15,23 @@ OFF = ("fenced", "acknowledged")
 GONE = ("left", *OFF)
 
 
+_IN_A_SENTENCE = {
+    "left": "has left the cluster",
+    "unseen": "has not been heard yet",
+    "acknowledged": "was acknowledged as off",
+}
+
+
+def in_state(subject: str, state: str) -> str:
+    """As in "node a is dead" and "node a has left the cluster"."""
+    return f"{subject} {_IN_A_SENTENCE.get(state, f'is {state}')}"
+
+
+def different_keys(peer: str, node: str) -> tuple[str, str]:
+    """How this warning begins when it is certain, and when it is a guess. `hamgr status` looks for these words."""
+    return f"{peer} and {node} have different keys", f"{peer} and {node} may have different keys"
+
+
 def counted(count: int, noun: str) -> str:
     """As in "1 vote" and "2 votes"."""
     return f"{count} {noun}{'' if count == 1 else 's'}"
@@ -24,6 +41,19 @@ def first_few(things: Sequence[object], most: int, others: str = "more") -> str:
     """As in "a, b and 3 more"."""
     rest = f" and {len(things) - most} {others}" if len(things) > most else ""
     return ", ".join(map(str, things[:most])) + rest
+
+
+def about(seconds: float) -> str:
+    """As in "40 seconds", "5 minutes" and "3 hours"."""
+    for unit, length in (("day", 86400), ("hour", 3600), ("minute", 60)):
+        if seconds >= 1.5 * length:
+            return counted(round(seconds / length), unit)
+    return counted(round(seconds), "second")
+
+
+def clock_here(now: float) -> str:
+    """For a message about a date, whose real cause may be the clock. now: seconds since 1970."""
+    return f"this machine's clock says {utc_minute(now)}"
 
 
 def local_time(at: float) -> str:

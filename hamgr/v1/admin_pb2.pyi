@@ -586,14 +586,16 @@ class StageConfigRequest(_message.Message):
     def __init__(self, text: _Optional[bytes] = ..., check_only: _Optional[bool] = ..., operator: _Optional[str] = ...) -> None: ...
 
 class ConfigVerdictOfNode(_message.Message):
-    __slots__ = ("node", "problems", "notes")
+    __slots__ = ("node", "problems", "notes", "warnings")
     NODE_FIELD_NUMBER: _ClassVar[int]
     PROBLEMS_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     node: str
     problems: _containers.RepeatedScalarFieldContainer[str]
     notes: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, node: _Optional[str] = ..., problems: _Optional[_Iterable[str]] = ..., notes: _Optional[_Iterable[str]] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, node: _Optional[str] = ..., problems: _Optional[_Iterable[str]] = ..., notes: _Optional[_Iterable[str]] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class StageConfigReply(_message.Message):
     __slots__ = ("digest", "verdicts")

@@ -110,14 +110,16 @@ class Packet(_message.Message):
     def __init__(self, cluster: _Optional[str] = ..., sender: _Optional[str] = ..., to: _Optional[str] = ..., incarnation: _Optional[int] = ..., to_incarnation: _Optional[int] = ..., link: _Optional[str] = ..., sequence: _Optional[int] = ..., number: _Optional[int] = ..., timing: _Optional[_Union[Timing, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., vote_request: _Optional[_Union[VoteRequest, _Mapping]] = ..., vote_reply: _Optional[_Union[VoteReply, _Mapping]] = ..., view_update: _Optional[_Union[ViewUpdate, _Mapping]] = ..., order: _Optional[_Union[Order, _Mapping]] = ..., report: _Optional[_Union[Report, _Mapping]] = ..., farewell: _Optional[_Union[Farewell, _Mapping]] = ..., farewell_ack: _Optional[_Union[FarewellAck, _Mapping]] = ..., learn_request: _Optional[_Union[LearnRequest, _Mapping]] = ..., learn_reply: _Optional[_Union[LearnReply, _Mapping]] = ..., forward: _Optional[_Union[Forward, _Mapping]] = ..., forward_reply: _Optional[_Union[ForwardReply, _Mapping]] = ..., retransmit_request: _Optional[_Union[RetransmitRequest, _Mapping]] = ..., resync: _Optional[_Union[Resync, _Mapping]] = ..., config_part: _Optional[_Union[ConfigPart, _Mapping]] = ..., config_verdict: _Optional[_Union[ConfigVerdict, _Mapping]] = ..., fence_news: _Optional[_Union[FenceNews, _Mapping]] = ..., drbd_outdate: _Optional[_Union[DrbdOutdate, _Mapping]] = ..., drbd_outdated: _Optional[_Union[DrbdOutdated, _Mapping]] = ..., arbiter_report: _Optional[_Union[ArbiterReport, _Mapping]] = ..., arbiter_answer: _Optional[_Union[ArbiterAnswer, _Mapping]] = ..., fence_trial_asked: _Optional[_Union[FenceTrialAsked, _Mapping]] = ..., fence_trial_told: _Optional[_Union[FenceTrialTold, _Mapping]] = ..., inquiry: _Optional[_Union[Inquiry, _Mapping]] = ..., inquiry_told: _Optional[_Union[InquiryTold, _Mapping]] = ...) -> None: ...
 
 class Timing(_message.Message):
-    __slots__ = ("stamp_us", "echo_us", "held_us")
+    __slots__ = ("stamp_us", "echo_us", "held_us", "wall_s")
     STAMP_US_FIELD_NUMBER: _ClassVar[int]
     ECHO_US_FIELD_NUMBER: _ClassVar[int]
     HELD_US_FIELD_NUMBER: _ClassVar[int]
+    WALL_S_FIELD_NUMBER: _ClassVar[int]
     stamp_us: int
     echo_us: int
     held_us: int
-    def __init__(self, stamp_us: _Optional[int] = ..., echo_us: _Optional[int] = ..., held_us: _Optional[int] = ...) -> None: ...
+    wall_s: int
+    def __init__(self, stamp_us: _Optional[int] = ..., echo_us: _Optional[int] = ..., held_us: _Optional[int] = ..., wall_s: _Optional[int] = ...) -> None: ...
 
 class Stamp(_message.Message):
     __slots__ = ("epoch", "view")
@@ -449,20 +451,22 @@ class ConfigPart(_message.Message):
     def __init__(self, push: _Optional[int] = ..., index: _Optional[int] = ..., count: _Optional[int] = ..., data: _Optional[bytes] = ..., check_only: _Optional[bool] = ..., closed: _Optional[bool] = ...) -> None: ...
 
 class ConfigVerdict(_message.Message):
-    __slots__ = ("push", "taken", "judged", "problems", "notes", "opens")
+    __slots__ = ("push", "taken", "judged", "problems", "notes", "opens", "warnings")
     PUSH_FIELD_NUMBER: _ClassVar[int]
     TAKEN_FIELD_NUMBER: _ClassVar[int]
     JUDGED_FIELD_NUMBER: _ClassVar[int]
     PROBLEMS_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
     OPENS_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     push: int
     taken: int
     judged: bool
     problems: _containers.RepeatedScalarFieldContainer[str]
     notes: _containers.RepeatedScalarFieldContainer[str]
     opens: bool
-    def __init__(self, push: _Optional[int] = ..., taken: _Optional[int] = ..., judged: _Optional[bool] = ..., problems: _Optional[_Iterable[str]] = ..., notes: _Optional[_Iterable[str]] = ..., opens: _Optional[bool] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, push: _Optional[int] = ..., taken: _Optional[int] = ..., judged: _Optional[bool] = ..., problems: _Optional[_Iterable[str]] = ..., notes: _Optional[_Iterable[str]] = ..., opens: _Optional[bool] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class PastFence(_message.Message):
     __slots__ = ("by", "number", "node", "epoch", "reason", "outcome", "detail", "operator", "votes", "level", "devices", "attempts", "asked_at", "finished_at")

@@ -93,6 +93,19 @@ def test_a_push_reaches_all_nodes_and_the_client_notices_nothing(lab: LabFactory
     )
     assert push(cluster, "a", new).returncode == 0, "nothing to do is done"
 
+    edited = new + '[link.spare]\nkind = "broadcast"\ninterface = { a = "eth9", b = "eth0" }\nport = 5499\n'
+    (cluster.layout.disk("b") / "hamgr.toml").write_text(edited)
+    assert "has changes that were not pushed" in hamgr(cluster, "b", "config", "undo").stderr
+    done = hamgr(cluster, "b", "config", "push")
+    assert done.returncode == 0, done.stderr
+    assert "a: warning: link.spare.interface: eth9" in done.stderr
+    assert "b: warning: link.spare.interface: eth9" not in done.stderr
+    cluster.wait(lambda: settled(cluster, "a", "b"), 30, "the end of the push")
+    (cluster.layout.disk("a") / "hamgr.toml").write_text("[half edited")
+    undone = hamgr(cluster, "b", "config", "undo")
+    assert (undone.returncode, "-[link.spare]" in undone.stdout) == (0, True), undone.stderr
+    assert [config_of(cluster, node) for node in "ab"] == [new, new]
+
 
 def test_a_push_that_one_node_refuses_changes_nothing(lab: LabFactory) -> None:
     cluster = lab(**FAST, own_file=True)

@@ -43,7 +43,7 @@ def test_a_dead_machine_is_removed_the_rest_goes_on_and_a_new_one_comes_while_an
         cluster.wait(lambda: state_of(cluster, "b", "c") == "fenced", 10, "c to be fenced")
         removed = hamgr(cluster, "b", "node", "remove", "c")
         assert removed.returncode == 0, removed.stderr
-        assert "c: ok; it is fenced, and belongs to the cluster no more" in removed.stdout
+        assert "c: ok; it is fenced, and this push removes it" in removed.stdout
         cluster.wait(lambda: votes(cluster, "b") == (["a", "b"], 3, 2), 10, "c to be no voter")
         nobody_noticed(cluster, prober)
 

@@ -21,6 +21,7 @@ from hamgr.config import known_agents
 from hamgr.config.table import either
 from hamgr.fencing.runner import FenceRunner
 from hamgr.machine import typed_name
+from hamgr.machine.words import in_state
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config, FenceDeviceConfig
@@ -83,7 +84,7 @@ def hindrance(config: Config, status: Status, node: str) -> str:
         return f"{node} has no fence device that switches it off"
     found = next((one for one in status.nodes if one.name == node), None)
     if found is None or found.state != "online":
-        return f"{node} is {found.state if found else 'not known'}; it must be online"
+        return f"{in_state(node, found.state if found else 'not known')}; it must be online"
     runs = [one.name for one in status.groups if one.owner == node or one.states.get(node, "stopped") != "stopped"]
     if runs:
         return f"{node} runs {', '.join(runs)}: hamgr standby {node}"

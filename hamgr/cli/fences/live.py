@@ -25,6 +25,7 @@ from hamgr.core.effects import Kind
 from hamgr.core.events import FenceOutcome
 from hamgr.core.status import Status
 from hamgr.machine import typed_name
+from hamgr.machine.words import in_state
 from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
@@ -132,7 +133,7 @@ def hindrance(config: Config, status: Status, node: str) -> str:
         return "without a quorum nobody is fenced"
     state = next((one.state for one in status.nodes if one.name == node), "not known")
     if state != "online":
-        return f"{node} is {state}; it must be online, so that its end can be seen"
+        return f"{in_state(node, state)}; it must be online, so that its end can be seen"
     alone = [one.name for one in status.groups if one.owner == node and _only_on(config, one.name, node)]
     return f"no other node may run {', '.join(alone)}" if alone else ""
 

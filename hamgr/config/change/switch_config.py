@@ -13,8 +13,27 @@ from hamgr.core.effects import AppliedRecord
 from hamgr.machine.files import Rights, replace_file
 from hamgr.state.store import StateStore, StoreError
 
-PREVIOUS = ".previous"
-"""What is added to the name of the file that was there before."""
+
+def previous_of(path: Path) -> Path:
+    """The file with the configuration that ran before the last push."""
+    return _beside(path, "previous")
+
+
+def keep_running_text(config: Config) -> None:
+    """Before a push: if the file was edited, only hamgrd's memory has the text for `.previous`. Raises OSError."""
+    file, kept = config.path.resolve(), _beside(config.path, "running")
+    if file.read_bytes() == config.text:
+        kept.unlink(missing_ok=True)
+    else:
+        replace_file(kept, config.text, rights=_rights(file, config.text))
+
+
+def kept_config(path: Path) -> Config | None:
+    """What `keep_running_text` kept, if anything."""
+    try:
+        return parse(_beside(path, "running").read_bytes(), path, None)
+    except (OSError, RuntimeError, ValueError, ConfigError):  # also a loop of links, or a path without a name
+        return None
 
 
 def put_in_place(config: Config, node: str) -> bool:
@@ -25,7 +44,7 @@ def put_in_place(config: Config, node: str) -> bool:
         if pending is None:
             return False
         text = store.text(pending.digest)
-        _replace(config.path, text, private=_has_passwords(config.path, text))
+        _replace(config.path, text)
         store.write(AppliedRecord(pending.version))
         return True
     except OSError as error:
@@ -54,11 +73,26 @@ def unwritable(path: Path) -> str:
     return ""
 
 
-def _replace(path: Path, text: bytes, private: bool) -> None:
-    """All or nothing, whenever the power fails; owner and mode stay. private: but nobody else may read it."""
-    file = path.resolve()
-    if file.read_bytes() == text:
-        return  # the last life got as far as this
+def _replace(path: Path, text: bytes) -> None:
+    """After a power failure at any point, the next start completes it."""
+    file, ran = path.resolve(), _beside(path, "running")
+    edited = ran.exists()
+    if file.read_bytes() != text:
+        old = _beside(path, "edited") if edited else previous_of(path)  # edits that nobody pushed are not lost
+        replace_file(file, text, rights=_rights(file, text), previous=old)
+    if edited:
+        before = ran.read_bytes()
+        if before != text:
+            replace_file(previous_of(path), before, rights=_rights(ran, before))
+        ran.unlink()
+
+
+def _rights(file: Path, text: bytes) -> Rights:
+    """Those of the file; but only the owner may read a password."""
     had = file.stat()
-    rights = Rights(had.st_uid, had.st_gid, had.st_mode & (0o700 if private else 0o7777))
-    replace_file(file, text, rights=rights, previous=file.with_name(file.name + PREVIOUS))
+    return Rights(had.st_uid, had.st_gid, had.st_mode & (0o700 if _has_passwords(file, text) else 0o7777))
+
+
+def _beside(path: Path, ending: str) -> Path:
+    file = path.resolve()
+    return file.with_name(f"{file.name}.{ending}")

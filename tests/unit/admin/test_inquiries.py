@@ -113,7 +113,7 @@ async def test_a_node_asks_whom_it_follows_by_then() -> None:
 @pytest.mark.parametrize(
     ("coordinator", "state", "told"),
     [
-        ("a", "dead", "a decides, and is dead; `hamgr status` says what is awaited"),
+        ("a", "dead", "coordinator a is dead; `hamgr status` says what is awaited"),
         ("", "online", "nobody decides now; `hamgr status` says what is awaited"),
         ("a", "online", "a decides, and has not answered b"),
     ],

@@ -22,6 +22,7 @@ from hamgr.core.messages import Body, ConfigPart, ConfigVerdict, Packet
 from hamgr.core.status import ArbiterStatus, NodeStatus, Status
 from hamgr.links.codec import Codec
 from hamgr.links.envelope import OVERHEAD, Envelope
+from hamgr.machine.words import in_state
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 TEXT = """
@@ -168,6 +169,16 @@ async def test_every_part_arrives_and_both_nodes_keep_the_same_text(two: tuple[S
     assert (await b.handler.switch(staged.digest, "eve"))[0] is False, "only where it was staged"
 
 
+async def test_the_node_that_lacks_a_password_file_warns(
+    with_arbiter: tuple[Side, Side], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hamgr.admin.push_warnings.PATIENCE", 60)
+    options = f'{{ ip = "127.0.0.1", username = "u", password_file = "{tmp_path}/lost" }}'
+    device = f'[fence.a]\nnode = "a"\nagent = "fence_hamgr_ipmi"\noptions = {options}\n'
+    staged = await with_arbiter[0].handler.stage(text_of(tmp_path, ARBITER + device), check_only=True)
+    assert [(one.problems, "/lost" in str(one.warnings)) for one in staged.verdicts] == [((), False), ((), True)]
+
+
 async def test_with_check_only_nobody_keeps_anything(two: tuple[Side, Side], tmp_path: Path) -> None:
     staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=True)
     assert not any(verdict.problems for verdict in staged.verdicts)
@@ -210,7 +221,7 @@ async def test_a_node_that_is_surely_off_gets_it_later_unless_it_is_a_quorum_alo
     staged = await a.handler.stage(text_of(tmp_path, ARBITER + "# new\n"), check_only=False)
     assert (staged.verdicts[1].problems, staged.verdicts[1].notes) == (
         (),
-        (f"it is {state}: it is brought there when it is back",),
+        (f"{in_state('it', state)}: it gets the file when it is back",),
     )
 
 

@@ -89,6 +89,24 @@ def test_the_first_line_names_who_runs_another_configuration_file() -> None:
     assert text.splitlines()[0] == "office: node b runs another configuration file"
 
 
+def test_the_first_line_says_why_a_node_is_missing() -> None:
+    found = replace(status("a", GroupState.STARTED), warnings=("b and a have different keys: copy the right /k",))
+
+    def first_line(state: str) -> str:
+        return render(replace(found, nodes=(found.nodes[0], replace(found.nodes[1], state=state)))).splitlines()[0]
+
+    assert first_line("left") == "office: node b has left the cluster (b and a have different keys)"
+    assert first_line("online") == "office: all is well"
+
+
+def test_a_coloured_status_has_no_escape_codes_of_a_service() -> None:
+    found = status("a", GroupState.STARTED)
+    failed = replace(found.groups[0], failures=(Failure("web", "b", 0.0, "\x1b[2Jfull"),))
+    text = render(replace(found, groups=(failed,)), colour=True)
+    assert text.startswith("\x1b[31m")
+    assert r"failed on b: \x1b[2Jfull" in text
+
+
 def test_a_guard_that_is_missing_is_said_first_and_why() -> None:
     found = replace(status("a", GroupState.STARTED), guard=GuardStatus(0, "/dev/watchdog", 10.0, "no memory"))
     text = render(found)

@@ -87,4 +87,4 @@ def test_a_node_that_runs_something_is_left_alone(config: Config) -> None:
     active = (nodes[0], replace(nodes[1], standby=False), nodes[2])
     assert hindrance(config, replace(good, nodes=active), "b") == "b is not on standby: hamgr standby b"
     gone = (nodes[0], replace(nodes[1], state="left"), nodes[2])
-    assert hindrance(config, replace(good, nodes=gone), "b") == "b is left; it must be online"
+    assert hindrance(config, replace(good, nodes=gone), "b") == "b has left the cluster; it must be online"

@@ -73,7 +73,7 @@ BODIES: list[core.Body] = [
     core.FenceTrialTold(4, problem="it is at work"),
     core.DrbdOutdate(3, "r0"),
     core.DrbdOutdated(3, -1, "drbdadm can't be run"),
-    core.ConfigVerdict(2, 9, True, ("group.web: found nothing",), ("it is started anew",)),
+    core.ConfigVerdict(2, 9, True, ("group.web: found nothing",), ("it is started anew",), True, ("no eth1",)),
     core.FenceNews(
         (("a", 2**60), ("b", 7)),
         (

@@ -46,6 +46,17 @@ def test_a_peer_that_is_not_heard_is_told_with_the_cause(sent: bytes, told: str)
     assert warning.startswith(told)
 
 
+def test_on_a_broadcast_another_key_is_blamed_only_while_the_peer_is_silent() -> None:
+    text = 'cluster = { name = "t", key_file = "/k" }\nlink.ha = { kind = "broadcast", interface = "lo" }\n'
+    config = parse(f"{text}[node.a]\n[node.b]\n".encode(), Path("/hamgr.toml"))
+    links = Transport(config, "a", Codec("t", "a", {1: KEY}, 1, 7), lambda *_: None, lambda *_: None)
+    links.received("ha", frame("b", OTHER), "10.0.0.2")
+    (warning,) = links.warnings()
+    assert warning.startswith("b and a may have different keys")
+    links.received("ha", Codec("t", "b", {1: KEY}, 1, 5).seal("ha", Packet("b", 5, "a", 7, Farewell())), "10.0.0.2")
+    assert links.warnings() == ()
+
+
 def test_a_stranger_without_the_key_is_no_news() -> None:
     links = Transport(CONFIG, "a", Codec("t", "a", {1: KEY}, 1, 7), lambda *_: None, lambda *_: None)
     links.received("ha", frame("b", OTHER), "10.0.0.99")

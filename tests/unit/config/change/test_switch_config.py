@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.config.change.switch_config import put_in_place, unwritable
+from hamgr.config.change.switch_config import keep_running_text, put_in_place, unwritable
 from hamgr.config.model import Config
 from hamgr.config.toml import digest, parse
 from hamgr.core.cluster_state import ClusterState, ConfigStamp, Stamp
@@ -62,6 +62,17 @@ def test_a_crash_after_the_file_was_replaced_does_no_harm(config: Config) -> Non
     config.path.write_bytes(b"# new\n")
     assert put_in_place(config, "a")
     assert (config.path.parent / "hamgr.toml.previous").read_bytes() == old
+
+
+@pytest.mark.parametrize(("edit", "saved"), [(b"# new\n", {}), (b"# not pushed\n", {".edited": b"# not pushed\n"})])
+def test_previous_is_what_ran_although_the_file_was_edited(config: Config, edit: bytes, saved: dict) -> None:
+    ran = config.path.read_bytes()
+    config.path.write_bytes(edit)
+    keep_running_text(config)
+    commit(config, b"# new\n", 1)
+    assert put_in_place(config, "a")
+    files = {file.suffix: file.read_bytes() for file in config.path.parent.glob("hamgr.toml*")}
+    assert files == {".toml": b"# new\n", ".previous": ran, **saved}
 
 
 def test_a_symbolic_link_is_followed(config: Config) -> None:
