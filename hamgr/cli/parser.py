@@ -9,22 +9,27 @@ from typing import Any
 from hamgr import __version__
 from hamgr.machine import arguments
 
+_WHICH_NODE = "name of the node (default: this node)"
+_EPILOG = "Exit codes: 0 done, 1 refused or failed, 2 wrong usage or a mistake in the configuration, 130 interrupted."
+
 
 def parser_for(given: list[str]) -> arguments.Parser:
     """given: the words of the command line. The lab is slow to import, so its options come only if it is named."""
-    parser = arguments.Parser(prog="hamgr", description="Look after a hamgr cluster.")
+    parser = arguments.Parser(prog="hamgr", description="Set up, inspect and control a hamgr cluster.", epilog=_EPILOG)
     parser.add_argument("--version", action="version", version=f"hamgr {__version__}")
-    parser.add_argument("--socket", metavar="PATH", help="the daemon's admin socket (or HAMGR_SOCKET)")
-    parser.add_argument("--config", type=Path, metavar="FILE", help="take the admin socket from this file")
     parser.add_argument(
-        "--ha-dir", type=Path, dest="config", metavar="DIR", help="or from Heartbeat's files in this one"
+        "--socket", metavar="PATH", help="admin socket of hamgrd (default: HAMGR_SOCKET, or /run/hamgr/admin.sock)"
+    )
+    parser.add_argument("--config", type=Path, metavar="FILE", help="use this configuration and its admin socket")
+    parser.add_argument(
+        "--ha-dir", type=Path, dest="config", metavar="DIR", help="like --config, for Heartbeat's files"
     )
     command = _Commands(parser)
     _add_questions(command)
     _add_requests(command)
     _add_upkeep(command)
     _add_setup(command)
-    lab = command("lab", "lab.cli:run", "a real cluster in network namespaces on this machine", json=False)
+    lab = command("lab", "lab.cli:run", "run a test cluster in network namespaces on this machine", json=False)
     if "lab" in given:
         from hamgr.lab.cli import add_arguments
 
@@ -40,7 +45,7 @@ class _Commands:
 
     def __call__(self, name: str, function: str, text: str, json: bool = True) -> argparse.ArgumentParser:
         """function: "module:name" below `hamgr`. It takes the parsed arguments and returns the exit code."""
-        one = self._all.add_parser(name, help=text, description=text)
+        one = self._all.add_parser(name, help=text, description=f"{text[0].upper()}{text[1:]}.")
         one.set_defaults(hamgr_command=f"hamgr.{function}")
         if json:
             one.add_argument("--json", action="store_true", help="print JSON")
@@ -48,162 +53,199 @@ class _Commands:
 
 
 def _add_questions(command: _Commands) -> None:
-    status = command("status", "cli.status:status", "say whether all is well, who runs what, and what is awaited")
-    text = "for monitoring: the first line alone; 0: all is well, 1: something needs you, 2: no answer"
+    status = command("status", "cli.status:status", "show where the groups run, and what needs your attention")
+    text = "print only the first line; exit with 0 if all is well, 1 if not, 2 if hamgrd does not answer"
     status.add_argument("--check", action="store_true", help=text)
-    explain = command("explain", "cli.explain:explain", "say why a group runs on its node, and not on another one")
-    explain.add_argument("group")
-    links = command(
-        "links", "cli.links:links", "say how well each link works: loss, round trip, jitter, refused frames"
+    explain = command("explain", "cli.explain:explain", "show why a group runs on its node, and not on another one")
+    explain.add_argument("group", metavar="GROUP", help="name of the group")
+    links = command("links", "cli.links:links", "show the state, loss and round trip of each heartbeat link")
+    links.add_argument("--watch", action="store_true", help="refresh every second until you press Ctrl-C")
+    watch = command("watch", "cli.status:watch", "print events as they happen")
+    watch.add_argument(
+        "--past",
+        type=arguments.number(0, 1000),
+        default=0,
+        metavar="N",
+        help="start with the last N events (at most 1000)",
     )
-    links.add_argument("--watch", action="store_true", help="again each second, until Ctrl-C")
-    watch = command("watch", "cli.status:watch", "print what happens, as it happens")
-    watch.add_argument("--past", type=arguments.number(0, 1000), default=0, metavar="N", help="N earlier events first")
-    watch.add_argument("--no-follow", action="store_true", help="end after the earlier events")
+    watch.add_argument("--no-follow", action="store_true", help="exit after the past events")
 
 
 def _add_requests(command: _Commands) -> None:
-    standby = command("standby", "cli.requests:standby", "move all groups away from a node for good; or some, once")
-    standby.add_argument("words", nargs="*", metavar="[NODE] [all|local|foreign|failback]", action=_NodeAndSelection)
-    standby.add_argument("--force", action="store_true", help="also if a group that runs would run nowhere then")
-    online = command("online", "cli.requests:standby", "end a node's standby")
-    online.add_argument("words", nargs="*", metavar="[NODE]", action=_NodeAndSelection)
+    standby = command("standby", "cli.requests:standby", "move all groups off a node until you run `hamgr online`")
+    text = (
+        "the node (default: this one). `local` hands over, once, the groups that prefer it;"
+        " `foreign` and `failback` hand over the other groups"
+    )
+    standby.add_argument(
+        "words", nargs="*", metavar="[NODE] [all|local|foreign|failback]", action=_NodeAndSelection, help=text
+    )
+    standby.add_argument("--force", action="store_true", help="go ahead even if a group can run nowhere else")
+    online = command("online", "cli.requests:standby", "let a standby node run groups again")
+    online.add_argument("words", nargs="*", metavar="NODE", action=_NodeAndSelection, help=_WHICH_NODE)
     online.set_defaults(force=False)
-    takeover = command("takeover", "cli.requests:takeover", "move a group (or all) to a node, by default this one")
-    takeover.add_argument("group", nargs="?", default="", metavar="[GROUP|all|local|foreign|failback]")
-    takeover.add_argument("--node", default="")
-    release = command("release", "cli.requests:release", "undo a takeover: the cluster chooses the group's node again")
-    release.add_argument("group")
-    rebalance = command(
-        "rebalance", "cli.rebalance:rebalance", "move spread groups so that the nodes are as even as they can be"
-    )
-    rebalance.add_argument("groups", nargs="*", metavar="GROUP", help="move only these")
-    rebalance.add_argument("--dry-run", action="store_true", help="only print what would be moved, and why")
+    takeover = command("takeover", "cli.requests:takeover", "move groups to a node and hold them there")
+    text = "default: all. `local` and `failback` are the groups that prefer the node; `foreign` are the others"
+    takeover.add_argument("group", nargs="?", default="", metavar="GROUP|all|local|foreign|failback", help=text)
+    takeover.add_argument("--node", default="", help=_WHICH_NODE)
+    release = command("release", "cli.requests:release", "let the cluster place a group again after a takeover")
+    release.add_argument("group", metavar="GROUP", help="name of the group")
+    rebalance = command("rebalance", "cli.rebalance:rebalance", "move spread groups to even out the load")
+    rebalance.add_argument("groups", nargs="*", metavar="GROUP", help="move only these groups")
+    rebalance.add_argument("--dry-run", action="store_true", help="only show the moves and their reasons")
     rebalance.add_argument("--yes", action="store_true", help="don't ask for confirmation")
-    fence = command(
-        "fence", "cli.requests:fence", "turn a node off; `fence ack NODE`: say that it is off; `fence history`"
-    )
-    fence.add_argument("words", nargs="+", metavar="[ack|history] NODE")
+    fence = command("fence", "cli.requests:fence", "power a node off, confirm that it is off, or list past fencings")
+    text = "`NODE` powers it off; `ack NODE` confirms that you saw it off; `history [NODE]` lists past fencings"
+    fence.add_argument("words", nargs="+", metavar="[ack|history] NODE", help=text)
     fence.add_argument("--yes", action="store_true", help="(ack) don't ask for confirmation")
-    confirm = command(
-        "confirm", "cli.requests:confirm", "let be done what waits for a human: a fencing, a group that moves"
-    )
-    confirm.add_argument("name", nargs="?", default="", metavar="[NODE|GROUP]")
-    maintenance = command("maintenance", "cli.requests:maintenance", "leave everything as it is, until it is off again")
-    maintenance.add_argument("word", choices=("on", "off"))
-    cleanup = command("cleanup", "cli.requests:cleanup", "forget a group's failures on a node, by default this one")
-    cleanup.add_argument("group")
-    cleanup.add_argument("--node", default="")
+    confirm = command("confirm", "cli.requests:confirm", "approve a fencing or a takeover that waits for you")
+    confirm.add_argument("name", nargs="?", default="", metavar="NODE|GROUP", help="approve only this (default: all)")
+    maintenance = command("maintenance", "cli.requests:maintenance", "pause all starts, stops and fencing")
+    maintenance.add_argument("word", choices=("on", "off"), help="begin or end the maintenance")
+    cleanup = command("cleanup", "cli.requests:cleanup", "forget a group's failures on a node")
+    cleanup.add_argument("group", metavar="GROUP", help="name of the group")
+    cleanup.add_argument("--node", default="", help=_WHICH_NODE)
 
 
 def _add_upkeep(command: _Commands) -> None:
     check = command("check", "cli.check:check", "check a configuration file")
-    check.add_argument("file", type=Path, nargs="?", help="a hamgr.toml, or a directory of Heartbeat's")
-    check.add_argument("--node", default="", help="check also what only this machine can see, as this node")
-    config = command(
-        "config", "cli.config:config", "`config push`: bring a configuration to all nodes; all switch to it, or none"
+    check.add_argument(
+        "file",
+        type=Path,
+        nargs="?",
+        help="a hamgr.toml, or a directory with ha.cf (default: /etc/hamgr/hamgr.toml)",
+        metavar="FILE",
     )
-    config.add_argument("verb", choices=("push", "undo", "withdraw"), help="withdraw: cancel a push that hangs")
-    config.add_argument("file", nargs="?", type=Path, help="FILE: the configuration (/etc/hamgr/hamgr.toml)")
-    config.add_argument("--check", action="store_true", help="only have every node check it")
-    arbiter = command(
-        "arbiter", "cli.arbiter:arbiter", "`accept` another one in place of a lost one; `explain` the votes of a disk"
-    )
-    arbiter.add_argument("verb", choices=("accept", "explain"))
+    check.add_argument("--node", default="", help="also check this machine's files and interfaces, as this node")
+    config = command("config", "cli.config:config", "change the configuration on all nodes at once")
+    text = "`push` sends the file; `undo` goes back to the previous one; `withdraw` cancels an unfinished push"
+    config.add_argument("verb", choices=("push", "undo", "withdraw"), help=text)
+    config.add_argument("file", nargs="?", type=Path, metavar="FILE", help="default: /etc/hamgr/hamgr.toml")
+    config.add_argument("--check", action="store_true", help="let every node check the file, but change nothing")
+    arbiter = command("arbiter", "cli.arbiter:arbiter", "accept a new arbiter, or explain a disk arbiter's votes")
+    text = "`accept` replaces a lost arbiter by the one that answers now; `explain` shows the recent votes"
+    arbiter.add_argument("verb", choices=("accept", "explain"), help=text)
     arbiter.add_argument("--yes", action="store_true", help="(accept) don't ask for confirmation")
-    quorum = command(
-        "quorum", "cli.quorum:quorum", "who votes, and who is a quorum; `quorum override`: go on here without one"
-    )
-    quorum.add_argument("verb", nargs="?", choices=("show", "override"), default="show")
-    quorum.add_argument("--yes", action="store_true", help="(override) all is made sure of: don't ask")
-    alert = command("alert", "cli.alert:alert", "`alert test [NAME]`: have hamgrd send a test by each alert")
-    alert.add_argument("verb", choices=("test",))
-    alert.add_argument("name", nargs="?", default="", help="only this one")
+    quorum = command("quorum", "cli.quorum:quorum", "show the votes, or go on without a quorum")
+    text = "default: show. Use `override` only when you know that all missing nodes are off"
+    quorum.add_argument("verb", nargs="?", choices=("show", "override"), default="show", help=text)
+    quorum.add_argument("--yes", action="store_true", help="(override) don't ask for confirmation")
+    alert = command("alert", "cli.alert:alert", "check that alerts arrive")
+    alert.add_argument("verb", choices=("test",), help="send a test message through each alert")
+    alert.add_argument("name", nargs="?", default="", metavar="NAME", help="test only this alert")
     _resource_arguments(
-        command("resource", "cli.resource_kinds:kinds", "the kinds of resources; try those of a group", False)
+        command("resource", "cli.resource_kinds:kinds", "list the kinds of resources, or test a group", False)
     )
     _node_arguments(command("node", "cli.nodes:node", "add a node to the cluster while it runs, or remove one"))
 
 
 def _add_setup(command: _Commands) -> None:
-    init = command("init", "cli.init:init", "say that this cluster is new, before hamgrd first starts", json=False)
-    init.add_argument("--node", default="", help="this node's name (the host name)")
-    text = "let this machine take a node's place, with a moved disk or from a backup, before hamgrd starts"
+    init = command("init", "cli.init:init", "mark the cluster as new, before hamgrd first starts", json=False)
+    init.add_argument("--node", default="", help="this node's name (default: the host name)")
+    text = "take a node's place after you moved its disk or restored a backup; run it before hamgrd starts"
     adopt = command("adopt", "cli.adopt:adopt", text, json=False)
-    adopt.add_argument("--node", default="", help="which node (the host name)")
-    adopt.add_argument("--yes", action="store_true", help="no other machine is that node: don't ask")
-    join = command(
-        "join", "cli.join:join", "get this node an identity at an arbiter, by a token of `hamgr-arbiter enroll`"
+    adopt.add_argument("--node", default="", help="the node to replace (default: the host name)")
+    adopt.add_argument("--yes", action="store_true", help="confirm that no other machine runs as that node")
+    join = command("join", "cli.join:join", "get this node's certificate from the arbiter")
+    join.add_argument(
+        "token",
+        nargs="?",
+        default="",
+        metavar="TOKEN",
+        help="from `hamgr-arbiter enroll`; - reads it from standard input",
     )
-    join.add_argument("token", nargs="?", default="", metavar="TOKEN", help="or -: read it from standard input")
-    join.add_argument("--renew", action="store_true", help="ask for a new certificate, if it is time")
-    join.add_argument("--show", action="store_true", help="say what is there")
-    join.add_argument("--force", action="store_true", help="(--renew) although it is not time yet")
-    join.add_argument("--node", default="", help="this node's name (the host name)")
-    join.add_argument("--identity", type=Path, metavar="FILE", help="where it is kept (/etc/hamgr/arbiter.identity)")
-    join.add_argument("--write", action="store_true", help="put the arbiter into the configuration here")
+    join.add_argument("--renew", action="store_true", help="renew the certificate if that is due")
+    join.add_argument("--show", action="store_true", help="show the current certificate")
+    join.add_argument("--force", action="store_true", help="(--renew) renew even if it is not due")
+    join.add_argument("--node", default="", help="this node's name (default: the host name)")
+    join.add_argument("--identity", type=Path, metavar="FILE", help="default: /etc/hamgr/arbiter.identity")
+    join.add_argument("--write", action="store_true", help="also add [arbiter] to this node's configuration")
     _import_arguments(
         command("import", "cli.linuxha_import:import_directory", "turn Heartbeat's files into a hamgr.toml", json=False)
     )
-    _key_arguments(command("key", "cli.keys:key", "make, list and change the cluster's keys, while the daemons run"))
-    tls = command(
-        "tls", "cli.tls:tls", "make certificates for the gRPC links: an authority, and one for each node", json=False
+    _key_arguments(command("key", "cli.keys:key", "create, list and change the cluster's keys"))
+    tls = command("tls", "cli.tls:tls", "create certificates for gRPC links", json=False)
+    tls.add_argument("verb", choices=("ca", "issue"), help="create the authority, or issue a node's certificate")
+    tls.add_argument("directory", metavar="DIRECTORY", help="directory of the authority; keep it off the nodes")
+    tls.add_argument("node", nargs="?", default="", metavar="NODE", help="(issue) name of the node")
+    tls.add_argument(
+        "--days",
+        type=arguments.number(1, 3650),
+        default=730,
+        metavar="N",
+        help="(issue) lifetime in days (default: 730)",
     )
-    tls.add_argument("verb", choices=("ca", "issue"))
-    tls.add_argument("directory", help="of the authority; not on a node")
-    tls.add_argument("node", nargs="?", default="", help="(issue) whose certificate")
-    tls.add_argument("--days", type=arguments.number(1, 3650), default=730, metavar="N", help="(issue) valid for")
-    disk = command(
-        "disk", "cli.disk:disk", "a shared disk for heartbeats and fencing: make it, show it, take pills back"
-    )
-    disk.add_argument("verb", choices=("init", "show", "clear"))
-    disk.add_argument("device", help="a disk that all nodes reach, or a partition of one")
-    disk.add_argument("node", nargs="?", default="", help="(clear) whose pill; by default all")
-    disk.add_argument("--proven", default="", metavar="TIME", help="(init) silence that proves a death that was told")
-    disk.add_argument("--force", action="store_true", help="(init) overwrite what is there")
-    disk.add_argument("--new-votes", action="store_true", help="(init) forget the arbiter's votes, which are damaged")
+    disk = command("disk", "cli.disk:disk", "manage a shared disk for heartbeats, fencing and votes")
+    disk.add_argument("verb", choices=("init", "show", "clear"), help="format it, show it, or remove poison pills")
+    disk.add_argument("device", metavar="DEVICE", help="a disk or partition that all nodes reach")
+    disk.add_argument("node", nargs="?", default="", metavar="NODE", help="(clear) only the pill of this node")
+    text = "(init) a node with a pill counts as off after this much silence (default: twice the deadtime)"
+    disk.add_argument("--proven", default="", metavar="TIME", help=text)
+    disk.add_argument("--force", action="store_true", help="(init) overwrite existing data")
+    disk.add_argument("--new-votes", action="store_true", help="(init) erase the disk arbiter's damaged votes")
 
 
 def _resource_arguments(one: argparse.ArgumentParser) -> None:
     verbs = one.add_subparsers(dest="verb", required=True, metavar="VERB")
-    kinds = verbs.add_parser("kinds", help="all kinds of resources, with their options")
-    text = "start and stop a group's resources here, twice each, and say which rules they break"
+    kinds = verbs.add_parser("kinds", help="list the kinds of resources with their options")
+    text = "start and stop a group's resources here, twice each, and report their faults"
     check = verbs.add_parser("check", help=text, description=text + "; the group must be stopped on every node")
-    check.add_argument("group")
-    check.add_argument("resource", nargs="?", default="", help="only this one (those before it are started for it)")
-    check.add_argument("--node", default="", help="this node's name (the host name)")
-    check.add_argument("--yes", action="store_true", help="the group is stopped everywhere: don't ask")
+    check.add_argument("group", metavar="GROUP", help="name of the group")
+    check.add_argument(
+        "resource", nargs="?", default="", metavar="RESOURCE", help="test only this one; earlier ones start too"
+    )
+    check.add_argument("--node", default="", help="this node's name (default: the host name)")
+    check.add_argument("--yes", action="store_true", help="confirm that the group is stopped on every node")
     check.set_defaults(hamgr_command="hamgr.cli.resource:check")
-    describe = verbs.add_parser("describe", help="the parameters and time-outs of an OCF agent")
-    describe.add_argument("agent", help="such as ocf:heartbeat:IPaddr2")
+    describe = verbs.add_parser("describe", help="show the parameters and time-outs of an OCF agent")
+    describe.add_argument("agent", metavar="AGENT", help="name of the agent, such as ocf:heartbeat:IPaddr2")
     describe.set_defaults(hamgr_command="hamgr.cli.resource_kinds:describe")
     for verb in (kinds, check, describe):
         verb.add_argument("--json", action="store_true", help="print JSON")
 
 
 def _node_arguments(node: argparse.ArgumentParser) -> None:
-    node.add_argument("verb", choices=("add", "remove"))
-    node.add_argument("name", help="of the node")
-    node.add_argument("--address", action="append", default=[], metavar="LINK=IP", help="(add) on a udp or grpc link")
-    node.add_argument("--interface", action="append", default=[], metavar="LINK=NAME", help="(add) where it differs")
+    node.add_argument("verb", choices=("add", "remove"), help="edit the configuration this way, and push it")
+    node.add_argument("name", metavar="NAME", help="name of the node")
+    node.add_argument(
+        "--address", action="append", default=[], metavar="LINK=IP", help="(add) its address on a udp or grpc link"
+    )
+    node.add_argument(
+        "--interface",
+        action="append",
+        default=[],
+        metavar="LINK=NAME",
+        help="(add) its interface, if it differs from the others'",
+    )
     node.add_argument("--fence", default="", metavar="AGENT", help="(add) the agent of its fence device")
-    node.add_argument("--fence-option", action="append", default=[], metavar="NAME=VALUE", help="(add) of that agent")
-    node.add_argument("--check", action="store_true", help="show the change, have every node check it, and no more")
+    node.add_argument(
+        "--fence-option", action="append", default=[], metavar="NAME=VALUE", help="(add) an option for that agent"
+    )
+    node.add_argument("--check", action="store_true", help="show and check the change, but do not apply it")
 
 
 def _key_arguments(key: argparse.ArgumentParser) -> None:
-    key.add_argument("verb", metavar="new|list|activate|retire|reload", help="new: a new file, or one more key in it")
-    key.add_argument("words", nargs="*", metavar="[FILE] [NUMBER]", help="FILE: the configuration's key_file")
+    text = (
+        "`new` adds a key, or creates the file; `list` shows the keys; `activate` sends with a key from now on;"
+        " `retire` deletes a key; `reload` has hamgrd read the file again"
+    )
+    key.add_argument("verb", metavar="new|list|activate|retire|reload", help=text)
+    key.add_argument(
+        "words",
+        nargs="*",
+        metavar="[FILE] [NUMBER]",
+        help="the key file (default: key_file of the configuration), and the key",
+    )
     key.add_argument("--method", default="hmac-sha256", help="(new) hmac-sha256, blake2s, sha1 or chacha20-poly1305")
-    key.add_argument("--force", action="store_true", help="even if it cuts off a peer that is heard")
+    key.add_argument("--force", action="store_true", help="go ahead even if that cuts off another node")
 
 
 def _import_arguments(one: argparse.ArgumentParser) -> None:
-    one.add_argument("directory", type=Path, nargs="?", help="with ha.cf (/etc/ha.d)")
-    one.add_argument("-o", "--output", type=Path, metavar="FILE", help="a new file, in place of standard output")
-    one.add_argument("--key-file", type=Path, metavar="FILE", help="make this key file out of authkeys")
-    one.add_argument("--force", action="store_true", help="overwrite the output")
-    one.add_argument("--node", default="", help="this node's name (the host name)")
+    one.add_argument("directory", type=Path, nargs="?", metavar="DIR", help="directory of ha.cf (default: /etc/ha.d)")
+    one.add_argument("-o", "--output", type=Path, metavar="FILE", help="write a new file instead of printing")
+    one.add_argument("--key-file", type=Path, metavar="FILE", help="create this key file from authkeys")
+    one.add_argument("--force", action="store_true", help="overwrite the output file")
+    one.add_argument("--node", default="", help="this node's name (default: the host name)")
 
 
 class _NodeAndSelection(argparse.Action):

@@ -35,11 +35,17 @@ LOOK_AGAIN = 1.0
 
 
 def hamgrd(argv: list[str] | None = None) -> int:
-    parser = arguments.Parser(prog="hamgrd", description="The node daemon of hamgr.")
-    parser.add_argument("--config", type=Path, default=DEFAULT_CONFIG, help=f"configuration file ({DEFAULT_CONFIG})")
-    parser.add_argument("--ha-dir", type=Path, dest="config", metavar="DIR", help="or a directory of Heartbeat's files")
-    parser.add_argument("--node", default="", help="this node's name (the host name)")
-    parser.add_argument("--debug", action="store_true", help="log more")
+    parser = arguments.Parser(prog="hamgrd", description="Run this node of a hamgr cluster.")
+    parser.add_argument(
+        "--config",
+        type=Path,
+        default=DEFAULT_CONFIG,
+        metavar="FILE",
+        help=f"configuration file (default: {DEFAULT_CONFIG})",
+    )
+    parser.add_argument("--ha-dir", type=Path, dest="config", metavar="DIR", help="use Heartbeat's files instead")
+    parser.add_argument("--node", default="", help="this node's name (default: the host name)")
+    parser.add_argument("--debug", action="store_true", help="log debug messages too")
     parser.add_argument("--version", action="version", version=f"hamgrd {__version__}")
     options = parser.parse_args(argv)
     lines = log_to(sys.stderr, logging.DEBUG if options.debug else logging.INFO)
@@ -54,7 +60,7 @@ def hamgrd(argv: list[str] | None = None) -> int:
             loaded = _load(options.config, node)
             log.info("%s is the pushed configuration (%s) now", options.config, loaded.config.digest)
             if node not in loaded.config.spec.names:
-                log.info("%s belongs to cluster %s no more: hamgrd ends", node, loaded.config.spec.name)
+                log.info("%s was removed from cluster %s: hamgrd exits", node, loaded.config.spec.name)
                 return 0
         config, node = loaded.config, loaded.node
         lines.write_also(config.log_file, config.syslog)

@@ -1,6 +1,4 @@
-"""`hamgr lab`: the lab from the command line. Exit codes: 0 done, 1 refused or failed with the reason, 2
-usage.
-"""
+"""`hamgr lab`: the lab from the command line."""
 
 from __future__ import annotations
 
@@ -31,12 +29,17 @@ _TIMES = ("keepalive", "warntime", "deadtime", "initdead", "lease", "settle")
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Give the parser the lab's sub-commands; `run` carries them out."""
-    parser.description = "A real cluster in network namespaces on this machine, as root or not."
+    parser.description = "Run a test cluster in network namespaces on this machine, with or without root."
     commands = parser.add_subparsers(dest="lab_command", required=True, metavar="COMMAND")
 
     def command(name: str, carry_out: Callable[[argparse.Namespace], int], text: str) -> argparse.ArgumentParser:
         one = commands.add_parser(name, help=text, description=text)
-        one.add_argument("--dir", type=Path, default=default_directory(), help="the lab's directory (%(default)s)")
+        one.add_argument(
+            "--dir",
+            type=Path,
+            default=default_directory(),
+            help="the lab's directory (default: hamgr-lab in XDG_RUNTIME_DIR, or /tmp/hamgr-lab-UID)",
+        )
         one.set_defaults(carry_out=carry_out)
         return one
 
@@ -44,28 +47,30 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     _add_options(up)
     down = command("down", _down, "end every process of the lab and remove its directory")
     down.add_argument("--keep", action="store_true", help="keep the directory, with its logs")
-    command("status", _status, "which machines are on, and who has the address")
+    command("status", _status, "show which machines are on, and which one has the address")
     execute = command("exec", _exec, "run a command on a machine: exec NODE -- CMD ...")
-    execute.add_argument("node")
-    execute.add_argument("words", nargs=argparse.REMAINDER, metavar="-- CMD")
+    execute.add_argument("node", metavar="NODE", help="name of the machine")
+    execute.add_argument("words", nargs=argparse.REMAINDER, metavar="-- CMD", help="the command and its arguments")
     for name, act, text in (
-        ("kill", _kill, "pull a machine's plug: its processes and links are gone, its BMC lives on"),
+        ("kill", _kill, "cut a machine's power; its BMC keeps running"),
         ("power-on", _power_on, "boot a machine that is off"),
         ("start", _start, "start a machine's daemon, if it does not run"),
     ):
-        command(name, act, text).add_argument("node")
+        command(name, act, text).add_argument("node", metavar="NODE", help="name of the machine")
     cut = command("cut", _cut, "drop a machine's traffic on a network, both ways")
-    cut.add_argument("node")
-    cut.add_argument("link", choices=NETWORKS)
+    cut.add_argument("node", metavar="NODE", help="name of the machine")
+    cut.add_argument("link", choices=NETWORKS, help="the network to cut")
     separate = command("separate", _separate, "drop all traffic between two machines, and no other")
-    separate.add_argument("one")
-    separate.add_argument("other")
-    heal = command("heal", _heal, "undo cuts: of a machine, of a machine's network, or all")
-    heal.add_argument("node", nargs="?", default="")
-    heal.add_argument("link", nargs="?", default="", choices=("", *NETWORKS))
-    client = command("client", _client, "ask the address who it is every few ms, and say what changes; Ctrl-C ends")
-    client.add_argument("--address", default=VIP, help="%(default)s")
-    show = command("demo", _demo, "a power-off, a fail-back and a split brain, shown with their milliseconds")
+    separate.add_argument("one", metavar="NODE", help="the first machine")
+    separate.add_argument("other", metavar="OTHER", help="the second machine")
+    heal = command("heal", _heal, "undo `cut` and `separate`")
+    heal.add_argument("node", nargs="?", default="", metavar="NODE", help="only for this machine")
+    heal.add_argument(
+        "link", nargs="?", default="", choices=("", *NETWORKS), metavar="NETWORK", help="only on this network"
+    )
+    client = command("client", _client, "show which node answers at the shared address, until you press Ctrl-C")
+    client.add_argument("--address", default=VIP, help="the address to ask (default: %(default)s)")
+    show = command("demo", _demo, "show a power cut, a failback and a split brain, with their times")
     show.set_defaults(dir=None)
 
 
@@ -81,27 +86,54 @@ def run(args: argparse.Namespace) -> int:
 
 def _add_options(parser: argparse.ArgumentParser) -> None:
     defaults = Options()
-    parser.add_argument("--nodes", type=int, choices=range(2, len(NODE_NAMES) + 1), metavar="N", default=defaults.nodes)
+    text = "number of nodes (default: %(default)s)"
+    parser.add_argument(
+        "--nodes", type=int, choices=range(2, len(NODE_NAMES) + 1), metavar="N", default=defaults.nodes, help=text
+    )
     for name in _TIMES:
-        parser.add_argument(f"--{name}", default=getattr(defaults, name), help="%(default)s")
-    parser.add_argument("--fencing", choices=[kind.value for kind in Fencing], default=defaults.fencing.value)
-    parser.add_argument("--links", default=",".join(defaults.links), help=f"of {','.join(LINKS)} (%(default)s)")
-    parser.add_argument("--baud", type=int, default=defaults.baud, help="of the serial line (%(default)s)")
+        parser.add_argument(
+            f"--{name}",
+            default=getattr(defaults, name),
+            metavar="TIME",
+            help=f"the cluster's {name} (default: %(default)s)",
+        )
+    parser.add_argument(
+        "--fencing",
+        choices=[kind.value for kind in Fencing],
+        default=defaults.fencing.value,
+        help="kind of fence devices (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--links",
+        default=",".join(defaults.links),
+        help=f"heartbeat links, separated by commas: {', '.join(LINKS)} (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--baud", type=int, default=defaults.baud, help="speed of the serial line (default: %(default)s)"
+    )
     parser.add_argument("--tls", action="store_true", help="gRPC links use mutual TLS")
     parser.add_argument("--pings", action="store_true", help="the client machine is a ping target of the nodes")
     parser.add_argument("--realtime", action="store_true", help="hamgrd runs with realtime = true")
-    parser.add_argument("--no-arbiter", dest="arbiter", action="store_false")
+    parser.add_argument("--no-arbiter", dest="arbiter", action="store_false", help="run without an arbiter")
     parser.add_argument(
-        "--arbiters", type=int, choices=(1, len(ARBITERS)), default=1, help="hosts over one etcd (%(default)s)"
+        "--arbiters",
+        type=int,
+        choices=(1, len(ARBITERS)),
+        default=1,
+        help="number of arbiter hosts; three share one etcd (default: %(default)s)",
     )
-    parser.add_argument("--arbiter-disk", action="store_true", help="a shared disk is the arbiter, and no third host")
-    parser.add_argument("--no-failback", dest="auto_failback", action="store_false")
+    parser.add_argument("--arbiter-disk", action="store_true", help="use a shared disk as the arbiter")
+    parser.add_argument("--no-failback", dest="auto_failback", action="store_false", help="turn auto_failback off")
     parser.add_argument("--service", action="store_true", help="the group runs nginx too")
-    parser.add_argument("--groups", type=Path, metavar="FILE", help="group tables, in place of the lab's own group")
+    parser.add_argument(
+        "--groups", type=Path, metavar="FILE", help="run the groups of this file instead of the default"
+    )
     parser.add_argument("--boot", type=Path, metavar="FILE", help="a shell script that each node runs at every boot")
-    parser.add_argument("--shared-disk", default="", metavar="SIZE", help=f"a disk for all nodes, {SHARED_DISK}")
+    parser.add_argument(
+        "--shared-disk", default="", metavar="SIZE", help=f"give all nodes a shared disk, at {SHARED_DISK}"
+    )
     parser.add_argument("--ha-dir", action="store_true", help="run from ha.cf, authkeys and a haresources (--groups)")
-    parser.add_argument("--no-daemons", dest="daemons", action="store_false", help="machines without hamgrd")
+    parser.add_argument("--no-daemons", dest="daemons", action="store_false", help="do not start hamgrd")
 
 
 def _up(args: argparse.Namespace) -> int:
@@ -173,7 +205,11 @@ def _daemon_line(lab: Lab, node: str) -> str:
 
 
 def _exec(args: argparse.Namespace) -> int:
-    words = args.words[1:] if args.words[:1] == ["--"] else args.words
+    words = args.words
+    if len(words) > 1 and words[0].partition("=")[0] == "--dir":  # argparse leaves all words after NODE to us
+        _option, directory, *words = [*words[0].split("=", 1), *words[1:]]
+        args.dir = Path(directory)
+    words = words[1:] if words[:1] == ["--"] else words
     if not words:
         raise LabError("nothing to run: hamgr lab exec NODE -- CMD ...")
     lab = Lab.attach(args.dir)

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from hamgr.cli.parser import parser_for
+from hamgr.machine.arguments import commands_of
 
 
 def functions(parser: argparse.ArgumentParser) -> Iterator[str]:
@@ -53,3 +54,12 @@ def test_a_mistyped_option_is_one_line_without_its_value(capsys: pytest.CaptureF
     with pytest.raises(SystemExit, match="2"):
         parser_for([]).parse_args(["node", "add", "c", "--fence-optoin", "password=secret"])
     assert capsys.readouterr().err == "hamgr: error: unrecognized arguments: --fence-optoin; see `hamgr --help`\n"
+
+
+def test_each_argument_has_a_help_text() -> None:
+    parsers = [parser_for(["lab"])]
+    while parsers:
+        parser = parsers.pop()
+        parsers += commands_of(parser).values()
+        assert parser.format_help()
+        assert [one.dest for one in parser._actions if not one.help and one.nargs != argparse.PARSER] == [], parser.prog
