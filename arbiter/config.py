@@ -24,7 +24,7 @@ DEFAULT_TLS_LISTEN = f"0.0.0.0:{DEFAULT_ARBITER_TLS_PORT}"
 DEFAULT_JOIN_LISTEN = f"0.0.0.0:{DEFAULT_JOIN_PORT}"
 
 LISTEN = 'an IP address and a port, as "0.0.0.0:5410" or "[::]:5410"'
-ADDRESSES = 'an array of IP addresses, by which nodes reach this machine, as ["192.0.2.10"]'
+ADDRESSES = 'an array of the IP addresses at which nodes reach this machine, such as ["192.0.2.10"]'
 _LISTEN = re.compile(r"(?:\[(?P<v6>[^]]+)\]|(?P<v4>[^:]+)):(?P<port>\d{1,5})")
 
 
@@ -119,7 +119,7 @@ def _check_ports(root: Table, found: dict[str, str]) -> None:
         port = port_of(address)
         if port in seen.values():
             other = next(name for name, taken in seen.items() if taken == port)
-            root.mistakes.note(key, describe(address), f"another port than {other} has")
+            root.mistakes.note(key, describe(address), f"a port that {other} does not use")
         seen[key] = port
 
 

@@ -48,15 +48,23 @@ def _check(config: ArbiterConfig) -> int:
 
 def _warnings(config: ArbiterConfig, roll: Roll) -> Iterator[str]:
     for name in sorted(roll.clusters.keys() & config.key_files.keys()):
-        yield f"cluster.{name}: it is enrolled too; its key file is what counts, and its certificates are not"
+        yield (
+            f"cluster.{name}: this cluster is enrolled too; the arbiter uses its key file and ignores its certificates"
+        )
     now = time.time()
     newest = roll.newest(now)
     for (cluster, node), certificate in sorted(newest.items()):
         if now > certificate.ends - OVERDUE * (certificate.ends - certificate.issued):
             ends = f"{datetime.fromtimestamp(certificate.ends, UTC):%Y-%m-%d}"
-            yield f"{node} of cluster {cluster} has not renewed its certificate, which ends on {ends}: does hamgrd run?"
+            yield (
+                f"{node} of cluster {cluster} has not renewed its certificate, which expires on {ends}: check that"
+                " hamgrd runs there"
+            )
     for cluster in sorted(roll.clusters.keys() - {cluster for cluster, _node in newest}):
-        yield f"cluster {cluster} is enrolled, and no node has a certificate: `hamgr-arbiter enroll {cluster}`"
+        yield (
+            f"cluster {cluster} is enrolled, but no node has a certificate: `hamgr-arbiter enroll {cluster}` prints"
+            " a new token"
+        )
 
 
 def _carry_out(config: ArbiterConfig, options: argparse.Namespace) -> int:
@@ -106,48 +114,63 @@ def _given_to_the_service(config: ArbiterConfig) -> Iterator[None]:
 
 
 def _parser() -> arguments.Parser:
-    parser = arguments.Parser(prog="hamgr-arbiter", description="One durable vote a cluster, to break ties.")
+    parser = arguments.Parser(prog="hamgr-arbiter", description="Break ties in hamgr clusters, from a third host.")
     parser.add_argument("--version", action="version", version=f"hamgr-arbiter {__version__}")
-    common = argparse.ArgumentParser(add_help=False)
-    common.add_argument("--config", type=Path, help=f"configuration file ({DEFAULT_CONFIG})")
-    commands = parser.add_subparsers(dest="command", required=True)
-    commands.add_parser("run", parents=[common], help="serve (what `hamgr-arbiter` alone does)")
-    commands.add_parser("check", parents=[common], help="check the configuration")
-    init = commands.add_parser("init", parents=[common], help="let the arbiter vote for a cluster that is new")
-    init.add_argument("cluster")
-    listed = commands.add_parser("list", parents=[common], help="all clusters and their last votes")
-    listed.add_argument("--json", action="store_true")
-    show = commands.add_parser("show", parents=[common], help="one cluster: its last vote, its nodes, its certificates")
-    show.add_argument("cluster")
-    show.add_argument("--json", action="store_true")
-    explain = commands.add_parser("explain", parents=[common], help="why it voted, or refused a vote, lately")
-    explain.add_argument("cluster")
-    explain.add_argument("--json", action="store_true")
-    enroll = commands.add_parser("enroll", parents=[common], help="let nodes of a cluster join; prints a token")
-    enroll.add_argument("cluster")
-    enroll.add_argument("--nodes", type=int, choices=range(1, 17), default=2, metavar="N", help="how many nodes (2)")
-    enroll.add_argument("--node", action="append", default=[], metavar="NODE", help="or only these, one by one")
-    enroll.add_argument("--valid", default="1h", metavar="TIME", help="how long (1h)")
-    enroll.add_argument("--address", action="append", default=[], metavar="IP", help="where nodes reach this machine")
-    enroll.add_argument("--json", action="store_true")
-    revoke = commands.add_parser("revoke", parents=[common], help="end a node's certificates, or all of a cluster, now")
-    revoke.add_argument("cluster")
-    revoke.add_argument("node", nargs="?", default="")
-    forget = commands.add_parser("forget", parents=[common], help="end a cluster's enrolment, and its record")
-    forget.add_argument("cluster")
-    forget.add_argument("--yes", action="store_true", help="don't ask for the name")
-    ca = commands.add_parser("ca", parents=[common], help="who vouches for the arbiter and the nodes; change it")
-    ca.add_argument("verb", choices=("list", "new", "activate", "retire"))
-    ca.add_argument("number", nargs="?", type=int)
-    ca.add_argument("--force", action="store_true", help="although nodes are cut off by it")
-    ca.add_argument("--json", action="store_true")
-    backup = commands.add_parser("backup", parents=[common], help="write all records and enrolments into a file")
-    backup.add_argument("file", type=Path)
-    restore = commands.add_parser("restore", parents=[common], help="put a backup back; every record learns anew")
-    restore.add_argument("file", type=Path)
-    restore.add_argument("--new-store", action="store_true", help="don't take the lost store's place: see the manual")
-    restore.add_argument("--yes", action="store_true", help="don't ask, although there are records")
+    commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND", help="the default is run")
+
+    def command(name: str, purpose: str, details: str = "") -> argparse.ArgumentParser:
+        description = f"{purpose[0].upper()}{purpose[1:]}. {details}".strip()
+        added = commands.add_parser(name, help=purpose, description=description)
+        added.add_argument(
+            "--config", type=Path, metavar="FILE", help=f"configuration file (default: {DEFAULT_CONFIG})"
+        )
+        return added
+
+    command("run", "serve the clusters", "On SIGHUP, the arbiter reads its key files and enrolments again.")
+    command("check", "check the configuration", "Also warn of nodes that do not renew their certificates.")
+    listed = command("list", "list all clusters with their last votes")
+    show = command("show", "show a cluster's last vote, nodes and certificates")
+    explain = command("explain", "show why the arbiter gave or refused its recent votes")
+    enroll = command("enroll", "print a token that lets the nodes of a cluster join")
+    revoke = command(
+        "revoke", "revoke the certificates of one node, or of all nodes", "Also delete the cluster's tokens."
+    )
+    forget = command("forget", "delete a cluster's enrolment and its record of votes")
+    ca = command("ca", "list or change the certificate authorities")
+    backup = command("backup", "save all records and enrolments in a file")
+    restore = command("restore", "restore a backup", "Stop the arbiter first.")
+    init = command(
+        "init",
+        "vote for a cluster without waiting for its nodes to report",
+        "Use this only if no missing node can still use an earlier vote. Stop the arbiter first.",
+    )
+    for each in (show, explain, enroll, revoke, forget, init):
+        each.add_argument("cluster", metavar="CLUSTER", help="name of the cluster")
+    for each in (listed, show, enroll):
+        each.add_argument("--json", action="store_true", help="print JSON")
+    explain.add_argument("--json", action="store_true", help="print one JSON object per line")
+    _add_token_options(enroll)
+    revoke.add_argument("node", nargs="?", default="", metavar="NODE", help="name of the node (default: all nodes)")
+    forget.add_argument("--yes", action="store_true", help="do not ask for confirmation")
+    verbs = "list the authorities, create one, sign with one from now on, or delete one"
+    ca.add_argument("verb", choices=("list", "new", "activate", "retire"), help=verbs)
+    ca.add_argument("number", nargs="?", type=int, metavar="NUMBER", help="the authority to activate or retire")
+    ca.add_argument("--force", action="store_true", help="activate or retire it even if that locks nodes out")
+    ca.add_argument("--json", action="store_true", help="print the list as JSON")
+    backup.add_argument("file", type=Path, metavar="FILE", help="file to write; it will contain private keys")
+    restore.add_argument("file", type=Path, metavar="FILE", help="file that `hamgr-arbiter backup` wrote")
+    new_store = "use this if the lost host might start again; then run `hamgr arbiter accept` in each cluster"
+    restore.add_argument("--new-store", action="store_true", help=new_store)
+    restore.add_argument("--yes", action="store_true", help="replace existing enrolments without asking")
     return parser
+
+
+def _add_token_options(enroll: argparse.ArgumentParser) -> None:
+    add = enroll.add_argument
+    add("--nodes", type=int, choices=range(1, 17), default=2, metavar="N", help="how many nodes may join (default: 2)")
+    add("--node", action="append", default=[], help="let only this node join; repeat it for more nodes")
+    add("--valid", default="1h", metavar="TIME", help="lifetime of the token, up to a week (default: 1h)")
+    add("--address", action="append", default=[], metavar="IP", help="where nodes reach this machine; may be repeated")
 
 
 def main(argv: list[str] | None = None) -> int:

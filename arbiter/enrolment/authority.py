@@ -97,7 +97,7 @@ def public_key_of(request: str) -> ec.EllipticCurvePublicKey:
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         good = False
     if not good:
-        raise BadRequest("the certificate request is none, or is not signed by its own elliptic curve key")
+        raise BadRequest("the certificate request is invalid, or is not signed by its own elliptic curve key")
     assert isinstance(public, ec.EllipticCurvePublicKey)
     return public
 

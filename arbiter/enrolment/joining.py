@@ -65,14 +65,16 @@ class JoinHandler:
                 case "renew":
                     raise Refused("no certificate was shown")
                 case _:
-                    raise Refused("a request is `join` or `renew`")
+                    raise Refused("a request must be `join` or `renew`")
         except (Refused, BadRequest) as refused:
             return Outcome({"refused": str(refused)}, f"{source}: refused: {refused}", refused=True)
 
     def _join(self, request: dict[str, Any], source: str) -> Outcome:
         cluster, node, request_pem, secret = (_text(request, key) for key in ("cluster", "node", "request", "secret"))
         if check_name(cluster) or (allowed := check_node_name(node)):
-            raise Refused(f"node {node!r} is none, allowed {allowed}" if not check_name(cluster) else "no such token")
+            raise Refused(
+                f"found the node name {node!r}, allowed {allowed}" if not check_name(cluster) else "no such token"
+            )
         public = public_key_of(request_pem)
         issued: list[x509.Certificate] = []
 
@@ -110,7 +112,7 @@ class JoinHandler:
     ) -> tuple[x509.Certificate, Certificate]:
         signer = roll.signer
         if signer is None:
-            raise Refused("there is no authority here that signs")
+            raise Refused("this arbiter has no active certificate authority")
         certificate = certify(signer, public, cluster, node, timedelta(days=self._terms.days))
         kept = Certificate(
             serial_of(certificate),

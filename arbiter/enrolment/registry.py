@@ -91,7 +91,7 @@ class Certificate:
         if self.revoked:
             return f"the certificate of {self.node} in cluster {self.cluster} was revoked: {self.revoked}"
         if now >= self.ends:
-            return f"the certificate of {self.node} in cluster {self.cluster} has expired; join anew"
+            return f"the certificate of {self.node} in cluster {self.cluster} has expired; join again with a new token"
         return ""
 
 
@@ -235,19 +235,25 @@ class Registry:
         with self._together() as db:
             row = db.execute("select cluster, ends, nodes, places from tokens where digest = ?", (digest,)).fetchone()
             if row is None or row[0] != cluster:
-                raise Refused("no such token; `hamgr-arbiter enroll` makes one")
+                raise Refused("no such token; `hamgr-arbiter enroll` creates one")
             _cluster, ends, nodes, places = row
             if now >= ends:
-                raise Refused("the token has expired; `hamgr-arbiter enroll` makes another one")
+                raise Refused("the token has expired; `hamgr-arbiter enroll` creates a new one")
             if (named := json.loads(nodes)) and node not in named:
                 raise Refused(f"the token is for {', '.join(named)}, not for {node}")
             used = dict(
                 db.execute("select node, key_print from certificates where token = ? order by issued", (digest,))
             )
             if node in used and used[node] != key_print:
-                raise Refused(f"{node} has joined by this token already, with another key; was that you?")
+                raise Refused(
+                    f"{node} has already joined with this token and a different key; if that was not you, revoke its"
+                    " certificate"
+                )
             if node not in used and len(used) >= places:
-                raise Refused(f"all {places} places of the token are taken: {', '.join(sorted(used))}")
+                raise Refused(
+                    f"the token is used up: it is for {places} node(s), and these have joined:"
+                    f" {', '.join(sorted(used))}"
+                )
             roll = self.load()
             known = roll.nodes(cluster, now)
             if node not in known and len(known) >= most_nodes:
@@ -261,7 +267,7 @@ class Registry:
             roll = self.load()
             held = roll.certificates.get(serial)
             if held is None:
-                raise Refused("this certificate is not known here; join anew")
+                raise Refused("this certificate is not known here; join again with a new token")
             if objection := held.objection(time.time()):
                 raise Refused(objection)
             self._keep(issue(roll, held))
@@ -319,7 +325,10 @@ class Registry:
             self._check_authority(roll, number)
             unaware = [f"{c.node} of {c.cluster}" for c in roll.newest(time.time()).values() if c.bundle < number]
             if unaware and not force:
-                raise Refused(f"{', '.join(sorted(unaware))}: does not know authority {number} yet (or --force)")
+                raise Refused(
+                    f"authority {number} is not yet known to {', '.join(sorted(unaware))}; run `hamgr join --renew`"
+                    " there, or use --force"
+                )
             db.execute("update authorities set signs = (number = ?)", (number,))
 
     def retire_authority(self, number: int, force: bool) -> None:
@@ -328,10 +337,13 @@ class Registry:
             roll = self.load()
             self._check_authority(roll, number)
             if roll.signer is not None and roll.signer.number == number:
-                raise Refused(f"authority {number} signs: activate another one first")
+                raise Refused(f"authority {number} is the active one: activate another one first")
             its = [f"{c.node} of {c.cluster}" for c in roll.newest(time.time()).values() if c.authority == number]
             if its and not force:
-                raise Refused(f"{', '.join(sorted(its))}: has a certificate of authority {number} (or --force)")
+                raise Refused(
+                    f"authority {number} is still used by {', '.join(sorted(its))}; run `hamgr join --renew` there,"
+                    " or use --force"
+                )
             db.execute("delete from authorities where number = ?", (number,))
 
     @staticmethod

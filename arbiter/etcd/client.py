@@ -150,7 +150,7 @@ class Etcd:
             await call.done_writing()
             call.cancel()
             if not isinstance(answer, rpc.LeaseKeepAliveResponse):
-                raise StoreError(f"etcd {member.endpoint}: it ended the stream of a lease")
+                raise StoreError(f"etcd {member.endpoint} closed the stream that renews a lease")
             return answer
 
         found = await self._ask(keep_alive)
@@ -213,7 +213,7 @@ class Etcd:
                     raise
                 if member.token == token:
                     member.token = ""
-        raise StoreError(f"etcd {member.endpoint}: it takes no token that it has just given")
+        raise StoreError(f"etcd {member.endpoint} rejects the login token that it has just issued")
 
     async def _token(self, member: _Member) -> str:
         """One that the member has given us, by a log-in if need be: one at a time, and each may take all the time

@@ -59,7 +59,7 @@ def read_etcd(root: Table, listen: str) -> EtcdConfig | None:
     if not found.endpoints or any(_check_endpoint(endpoint) for endpoint in found.endpoints):
         table.wrong("endpoints", ENDPOINTS)
     if not found.advertise and "advertise" not in table.values:
-        table.mistakes.note("etcd.advertise", f"nothing, and listen is {listen}", ADVERTISE)
+        table.mistakes.note("etcd.advertise", f"nothing, and listen is {listen or 'not set'}", ADVERTISE)
     if (found.certificate is None) != (found.key is None) or (found.certificate is not None and found.ca is None):
         given = "certificate" if found.certificate is not None else "key"
         table.wrong(given, "certificate and key both, with a ca, or neither")

@@ -113,9 +113,9 @@ class EtcdKeeper:
                 return
             self._check_lead(cluster, owner)
             if (int(found.mod_revision) if found is not None else 0) != self._revisions[cluster]:
-                raise StoreError(f"another arbiter process wrote the book of cluster {cluster}")
+                raise StoreError(f"another arbiter process changed the record of cluster {cluster}")
             if time.monotonic() >= until:
-                raise Unknown(f"the book of cluster {cluster} was not written in {self._etcd.config.timeout:g} s")
+                raise Unknown(f"the record of cluster {cluster} was not written in {self._etcd.config.timeout:g} s")
 
     async def _put(self, put: Put) -> int:
         """Those that are asked for while others are on their way go together, in the next request."""
@@ -148,7 +148,7 @@ class EtcdKeeper:
             return
         self._leadership.lost(cluster, taken=owner is not None)
         where = json.loads(owner.value)["address"] if owner is not None else "nobody"
-        raise Moved(f"cluster {cluster} is not led from here anymore, but by {where}")
+        raise Moved(f"this arbiter no longer leads cluster {cluster}; {where} does")
 
     async def news(self, cluster: str) -> VoteBook | None:
         """Those that are asked for while a look-up is under way are looked up together in the next one."""

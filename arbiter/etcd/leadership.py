@@ -74,7 +74,9 @@ class Leadership:
             if revision := await self._take(cluster, int(found.mod_revision) if found is not None else 0):
                 return Lead("", revision)
             await asyncio.sleep(PAUSE)
-        raise StoreError(f"who leads cluster {cluster} could not be settled within {self._etcd.config.timeout:g} s")
+        raise StoreError(
+            f"the arbiters did not agree on a leader for cluster {cluster} within {self._etcd.config.timeout:g} s"
+        )
 
     async def seize(self, cluster: str, lead: Lead) -> bool:
         """Lead the cluster in place of a process that can't be reached, unless we were found to be such a one."""
@@ -82,7 +84,9 @@ class Leadership:
             return False
         if not await self._take(cluster, lead.revision):
             return False
-        log.warning("cluster %s: led from here now: the arbiter at %s can't be reached", cluster, lead.address)
+        log.warning(
+            "cluster %s: this arbiter leads now, because the arbiter at %s can't be reached", cluster, lead.address
+        )
         return True
 
     async def _take(self, cluster: str, revision: int) -> int:
@@ -119,7 +123,7 @@ class Leadership:
             try:
                 lives = await self._etcd.refresh(self._lease)
             except StoreError as error:
-                log.debug("the lease is not refreshed: %s", error)
+                log.debug("can't renew the lease in etcd: %s", error)
         self._lease = 0
         self._mine.clear()
 

@@ -41,7 +41,7 @@ class EtcdBooks:
     def save(self, cluster: str, book: VoteBook) -> None:
         key = vote_key(self._etcd, cluster)
         if not self._loop.run(self._etcd.put(key, book_to_bytes(book), [(key, self._revisions[cluster])])):
-            raise StoreError(f"the book of cluster {cluster} was changed meanwhile: say it again")
+            raise StoreError(f"the record of cluster {cluster} was changed meanwhile: run the command again")
 
     def clusters(self) -> list[str]:
         return self._loop.run(names_in(self._etcd))

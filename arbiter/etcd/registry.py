@@ -153,7 +153,7 @@ class EtcdRegistry(Registry):
         compare = rpc.Compare(result=rpc.Compare.EQUAL, target=rpc.Compare.MOD, key=version, mod_revision=revision)
         request = rpc.TxnRequest(compare=[compare], success=changes)
         if not self._ask(lambda member, **how: member.kv.Txn(request, **how), tries=1).succeeded:
-            raise Changed("the registry in etcd was changed meanwhile: say it again")
+            raise Changed("the registry in etcd was changed meanwhile: run the command again")
 
     def _put(self, key: str, value: str) -> Any:
         return rpc.RequestOp(request_put=rpc.PutRequest(key=self._prefix + key.encode(), value=value.encode()))
@@ -173,7 +173,7 @@ class EtcdRegistry(Registry):
                     raise RegistryError(reason) from error
                 said.append(f"{member.endpoint}: {explained(self._config, details)}")
                 self._at = (self._at + 1) % len(self._members)
-        unknown = "; whether it was changed is not known" if tries else ""
+        unknown = "; the change may or may not have been saved" if tries else ""
         raise Unanswered(f"etcd does not answer ({'; '.join(said)}){unknown}")
 
     def _authorised(self, member: _Member, request: Callable[..., Any]) -> Any:

@@ -40,7 +40,10 @@ def backup(config: ArbiterConfig, file: Path) -> int:
     text = json.dumps(content, sort_keys=True)
     whole = {"format": FORMAT, "made": datetime.now(UTC).isoformat(timespec="seconds"), "sha256": _sum(text)}
     write_private(file, json.dumps({**whole, "content": content}) + "\n")
-    print(f"{file}: {len(records)} record(s), mode 0600; it holds the authority's key, so keep it as you keep that one")
+    print(
+        f"{file}: saved {len(records)} record(s), mode 0600. Keep the file secret: it contains the authority's"
+        " private key"
+    )
     return 0
 
 
@@ -53,8 +56,9 @@ def restore(config: ArbiterConfig, args: argparse.Namespace) -> int:
         present = store.clusters()
         if present or registry.load().authorities:
             warning = (
-                f"{config.state_dir} has {len(present)} record(s); its enrolments are replaced by those of {made}, and"
-                " certificates that were issued since are worth nothing. No vote is lost: every record learns anew."
+                f"{config.state_dir} has {len(present)} record(s). The backup of {made} replaces its enrolments,"
+                " and certificates issued since then become invalid. No vote is lost: the arbiter learns each"
+                " cluster's epoch from the nodes again."
             )
             host = os.uname().nodename
             if not args.yes and not confirms("hamgr-arbiter restore", warning, "host", host):
@@ -67,18 +71,20 @@ def restore(config: ArbiterConfig, args: argparse.Namespace) -> int:
         if not args.new_store:
             store.adopt(identity)
     except (KeyError, ValueError, TypeError) as error:
-        raise BadBackup(f"{args.file}: found a backup that can't be read ({error}), allowed a whole one") from None
+        raise BadBackup(
+            f"{args.file}: found a backup that can't be read ({error}), allowed a complete backup"
+        ) from None
     finally:
         registry.close()
         store.close()
     print(
-        f"{len(books)} record(s) of {made} are back; no cluster gets a vote before {ENOUGH}."
-        " What was revoked since then must be revoked again"
+        f"restored {len(books)} record(s) of {made}. No cluster gets a vote before {ENOUGH}. If you revoked"
+        " certificates after the backup, revoke them again"
     )
     if args.new_store:
-        print("it is a new store: say `hamgr arbiter accept` in each cluster")
+        print("this is a new store: run `hamgr arbiter accept` in each cluster")
     else:
-        print("it takes the place of the store that was lost: whatever is left of that one must never serve again")
+        print("this store replaces the lost one: never start an arbiter with the old store again")
     return 0
 
 
@@ -88,12 +94,12 @@ def _read(file: Path) -> tuple[dict[str, Any], str]:
     except OSError as error:
         raise BadBackup(f"{file}: {error.strerror}") from None
     except ValueError:
-        raise BadBackup(f"{file}: found no backup, allowed what `hamgr-arbiter backup` wrote") from None
+        raise BadBackup(f"{file}: found no backup, allowed a file from `hamgr-arbiter backup`") from None
     if not isinstance(found, dict) or found.get("format") != FORMAT:
-        raise BadBackup(f"{file}: found another format, allowed what `hamgr-arbiter backup` wrote")
+        raise BadBackup(f"{file}: found another format, allowed a file from `hamgr-arbiter backup`")
     content: dict[str, Any] = found.get("content", {})
     if _sum(json.dumps(content, sort_keys=True)) != found.get("sha256"):
-        raise BadBackup(f"{file}: it was changed or damaged since it was written (its sum is another)")
+        raise BadBackup(f"{file}: the checksum is wrong: the file was changed or damaged")
     return content, str(found.get("made"))
 
 
@@ -117,7 +123,9 @@ def _book_in(row: dict[str, Any]) -> VoteBook:
 def carry_out(config: ArbiterConfig, args: argparse.Namespace) -> int:
     try:
         if config.etcd is not None:
-            raise Refused('with store = "etcd" nothing is kept here: see etcdctl snapshot save')
+            raise Refused(
+                'with store = "etcd", all data is in etcd: use `etcdctl snapshot save` and `etcdctl snapshot restore`'
+            )
         return backup(config, args.file) if args.command == "backup" else restore(config, args)
     except (BadBackup, Refused, OSError) as error:
         print(f"hamgr-arbiter {args.command}: {error}", file=sys.stderr)

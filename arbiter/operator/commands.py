@@ -63,8 +63,8 @@ def _tell(config: ArbiterConfig) -> str:
     try:
         ask(config.state_dir, {"do": "refresh"})
     except NobodyServes:
-        return "no hamgr-arbiter serves here now: it is taken at its start"
-    return "the hamgr-arbiter here took it"
+        return "hamgr-arbiter is not running here, and will load the change when it starts"
+    return "the running hamgr-arbiter has loaded the change"
 
 
 # -- who may join -----------------------------------------------------------------------------------------------
@@ -76,7 +76,10 @@ def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
         print(f"hamgr-arbiter enroll: {wrong}", file=sys.stderr)
         return USAGE
     if args.cluster in config.key_files:
-        raise Refused(f"cluster {args.cluster} has a key file in {config.path}; take it out there first, and restart")
+        raise Refused(
+            f"cluster {args.cluster} has a key file in {config.path}; remove the cluster from that file first, and"
+            " restart hamgr-arbiter"
+        )
     nodes, places = tuple(args.node), len(args.node) or args.nodes
     with enrolments(config) as registry:
         signer = registry.ensure_authority()
@@ -93,7 +96,8 @@ def _enroll(config: ArbiterConfig, args: argparse.Namespace) -> int:
     who = ", ".join(nodes) if nodes else counted(places, "node")
     print(f"hamgr join {token}")
     print(
-        f"\nfor {who} of cluster {args.cluster}, each once, until {until}, at {', '.join(token.joining)}; {told}",
+        f"\nRun this command once on each node. The token is for {who} of cluster {args.cluster}, and is valid"
+        f" until {until}.\nThe nodes must reach {', '.join(token.joining)}; {told}.",
         file=sys.stderr,
     )
     return DONE
@@ -117,7 +121,7 @@ def _wrong_option(args: argparse.Namespace, addresses: tuple[str, ...]) -> str:
     if not wrong and not 1.0 <= valid <= LONGEST_VALID:
         wrong = f"--valid: found {args.valid!r}, allowed 1s to {durations.show(LONGEST_VALID)}"
     if not addresses:
-        wrong = "this machine has no address that nodes could use; name one: --address ADDRESS"
+        wrong = "can't find the address at which nodes reach this machine; give it with --address IP"
     return wrong
 
 
@@ -145,7 +149,9 @@ def _revoke(config: ArbiterConfig, args: argparse.Namespace) -> int:
     with enrolments(config) as registry:
         if args.node and args.node not in registry.load().nodes(args.cluster, time.time()):
             known = ", ".join(registry.load().nodes(args.cluster, time.time())) or "none"
-            raise Refused(f"{args.node} has no good certificate in cluster {args.cluster}; these have: {known}")
+            raise Refused(
+                f"{args.node} has no valid certificate in cluster {args.cluster}; nodes that have one: {known}"
+            )
         by = f"by {_operator()} at {datetime.now(UTC):%Y-%m-%d %H:%M} UTC"
         count = registry.revoke(args.cluster, args.node, by)
     print(f"revoked {count} certificate(s) of {whom}, and the cluster's tokens; {_tell(config)}")
@@ -159,13 +165,15 @@ def _operator() -> str:
 def _forget(config: ArbiterConfig, args: argparse.Namespace) -> int:
     cluster = args.cluster
     if cluster in config.key_files:
-        raise Refused(f"cluster {cluster} is in {config.path}: take it out there first, and restart hamgr-arbiter")
+        raise Refused(
+            f"cluster {cluster} is in {config.path}: remove it from that file first, and restart hamgr-arbiter"
+        )
     there = clusters_of(config)
     if cluster not in there.all:
         raise Refused(there.unknown(cluster))
     warning = (
-        f"Cluster {cluster} gets no vote from this arbiter any more: its nodes' certificates end, and so do its votes."
-        " One that is enrolled under this name later begins anew."
+        f"Cluster {cluster} will get no more votes from this arbiter. Its certificates and its record will be"
+        " deleted. If you enrol this name again later, it starts as a new cluster."
     )
     if not args.yes and not confirms("hamgr-arbiter forget", warning, "cluster", cluster):
         return FAILED
@@ -209,23 +217,23 @@ def _forget_here(config: ArbiterConfig, cluster: str) -> None:
 def _ca(config: ArbiterConfig, args: argparse.Namespace) -> int:
     if (args.number is not None) != (args.verb in ("activate", "retire")):
         allowed = "`ca list`, `ca new`, `ca activate NUMBER` or `ca retire NUMBER`"
-        print(f"hamgr-arbiter ca: found wrong words, allowed {allowed}", file=sys.stderr)
+        print(f"hamgr-arbiter ca: found wrong arguments, allowed {allowed}", file=sys.stderr)
         return USAGE
     with enrolments(config) as registry:
         match args.verb:
             case "new":
                 new = registry.add_authority()
                 print(
-                    f"authority {new.number} is new, and does not sign yet; {_tell(config)}\n"
-                    f"next: nodes learn of it within an hour, or by `hamgr join --renew` there; when `hamgr-arbiter ca"
-                    f" list` says that all have, `hamgr-arbiter ca activate {new.number}`"
+                    f"authority {new.number} is new, and does not sign yet; {_tell(config)}\nThe nodes learn of"
+                    " it within an hour, or when you run `hamgr join --renew` on them.\nWhen `hamgr-arbiter ca"
+                    f" list` shows that all nodes know it, run `hamgr-arbiter ca activate {new.number}`."
                 )
             case "activate":
                 registry.activate_authority(args.number, args.force)
                 print(f"authority {args.number} signs; {_tell(config)}")
             case "retire":
                 registry.retire_authority(args.number, args.force)
-                print(f"authority {args.number} is gone; {_tell(config)}")
+                print(f"authority {args.number} is deleted; {_tell(config)}")
             case _:
                 _list_authorities(registry.load(), args.json)
     return DONE
@@ -247,9 +255,9 @@ def _list_authorities(roll: Roll, as_json: bool) -> None:
         print(json.dumps({"authorities": rows}))
         return
     for row in rows:
-        facts = [f"{len(row['signed'])} node(s) have a certificate of it"]  # type: ignore[arg-type]
+        facts = [f"{len(row['signed'])} node(s) have a certificate from it"]  # type: ignore[arg-type]
         facts += [f"NOT known to {', '.join(row['unknown_to'])}"] if row["unknown_to"] else []  # type: ignore[arg-type]
-        sign = "signs" if row["signs"] else "vouches"
+        sign = "signs" if row["signs"] else "trusted"
         print(f"{row['number']:>3}  {sign:<8} sha256 {str(row['sha256'])[:16]}...  {'; '.join(facts)}")
 
 
@@ -264,7 +272,7 @@ def _init(config: ArbiterConfig, args: argparse.Namespace) -> int:
     with votes(config, shared=False) as store:
         book = store.load(cluster)
         if book.voter:
-            raise Refused(f"cluster {cluster!r} has a record that votes already")
+            raise Refused(f"the arbiter already votes for cluster {cluster!r}")
         store.save(cluster, replace(book, voter=True))
     print(f"the arbiter votes for cluster {cluster} from now on")
     return DONE

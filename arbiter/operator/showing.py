@@ -83,7 +83,7 @@ def show(config: ArbiterConfig, args: argparse.Namespace) -> int:
     print(_line(facts))
     _tell_nodes(live, args.cluster, there.roll)
     if decided := kept(config.state_dir, args.cluster):
-        print(f"    decided last: {shown(decided[-1]).splitlines()[0]} (hamgr-arbiter explain {args.cluster})")
+        print(f"    last decision: {shown(decided[-1]).splitlines()[0]} (hamgr-arbiter explain {args.cluster})")
     return DONE
 
 
@@ -104,7 +104,7 @@ def _live(config: ArbiterConfig, clusters: list[str]) -> dict[str, Any]:
             live = {**answer, "clusters": {**live.get("clusters", {}), **answer.get("clusters", {})}}
     except NobodyServes:
         where = f"state_dir {config.state_dir}" if config.etcd is None else "this host"
-        print(f"no hamgr-arbiter serves now on {where}; this is what its records say", file=sys.stderr)
+        print(f"no hamgr-arbiter is running on {where}; these are its stored records", file=sys.stderr)
         return {}
     return live
 
@@ -145,7 +145,7 @@ def _line(facts: dict[str, Any]) -> str:
 def _tell_nodes(live: dict[str, Any], cluster: str, roll: Roll) -> None:
     now = time.time()
     for certificate in sorted((c for c in roll.certificates.values() if c.cluster == cluster), key=lambda c: c.issued):
-        state = certificate.objection(now) or f"good until {datetime.fromtimestamp(certificate.ends, UTC):%Y-%m-%d}"
+        state = certificate.objection(now) or f"valid until {datetime.fromtimestamp(certificate.ends, UTC):%Y-%m-%d}"
         print(f"    certificate {certificate.serial[:16]} of {certificate.node}: {state}")
     for node in live.get("clusters", {}).get(cluster, []):
         link = "connected" if node["connected"] else "not connected"

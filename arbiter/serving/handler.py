@@ -107,7 +107,9 @@ class ClusterHandler:
         why = (
             f"another machine speaks as {node}, too, from {double}: this one is a copy of it, and gets no vote"
             if double
-            else f"{node} was started anew, and its former life may live: it gets no vote before that is silent"
+            else (
+                f"{node} has restarted, and its previous hamgrd may still run: it gets no vote until that one is silent"
+            )
         )
         # Nothing in it can be taken for a vote or for support.
         self._send(session, ArbiterAnswer(report.sent_us, False, 0, refused=why, store=self._keeper.identity))
@@ -211,7 +213,7 @@ class ClusterHandler:
         try:
             await self._keeper.save(self._cluster, book)
         except StoreError as error:
-            log.error("cluster %s: no vote, it can't be written: %s", self._cluster, error)
+            log.error("cluster %s: no vote, because the record can't be written: %s", self._cluster, error)
             self._unsaved = str(error)
             # Its outcome is unknown: what is kept is looked up before anything else.
             arbiter.restore(self._kept)

@@ -28,7 +28,7 @@ REASONS = {
     "PEER_DID_NOT_RETURN_A_CERTIFICATE": "no certificate",
     "WRONG_VERSION_NUMBER": "no TLS",
     "HTTP_REQUEST": "no TLS",
-    "unsupported certificate purpose": "a certificate for something else",
+    "unsupported certificate purpose": "a certificate for another purpose",
 }
 
 

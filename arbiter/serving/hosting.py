@@ -222,7 +222,7 @@ class Host:
             try:
                 roll = await asyncio.to_thread(self._registry.load)
             except RegistryError as error:
-                log.error("the registry is used as it was: %s", error)
+                log.error("can't read the registry, so the previous one stays in use: %s", error)
                 return []
             return await self._use(roll)
 
@@ -282,7 +282,7 @@ class Host:
         try:
             before, self._version = self._version, await asyncio.to_thread(self._registry.version)
         except RegistryError as error:
-            log.debug("the registry is not looked at: %s", error)
+            log.debug("can't check the registry for changes: %s", error)
             return False
         return before != self._version
 
@@ -295,7 +295,7 @@ class Host:
         try:
             keys = await asyncio.to_thread(load_all_keys, self._config)
         except ConfigError as error:
-            log.error("the keys stay as they were: %s", error)
+            log.error("can't read the key files, so the previous keys stay in use: %s", error)
         else:
             self._service.serve(keys)
             told = "; ".join(f"{name}: {found.summary()}" for name, found in sorted(keys.items()))
@@ -328,7 +328,12 @@ class Host:
 
     async def _forget(self, cluster: str) -> dict[str, Any]:
         if cluster in self._admission.static:
-            return {"refused": f"cluster {cluster} is in {self._config.path}: take it out, and restart hamgr-arbiter"}
+            return {
+                "refused": (
+                    f"cluster {cluster} is in {self._config.path}: remove it from that file first, and restart"
+                    " hamgr-arbiter"
+                )
+            }
         try:
             await asyncio.to_thread(self._registry.forget, cluster)
             ended = await self.refresh()

@@ -106,7 +106,7 @@ class JoinPort:
             if not isinstance(request, dict):
                 raise ValueError("no object")
         except ValueError:
-            self._refusals.note("joining", "the request is no JSON object", source)
+            self._refusals.note("joining", "the request is not a JSON object", source)
             return b'{"refused": "the request is no JSON object"}\n'
         certificate = shown.getpeercert(binary_form=True)
         try:

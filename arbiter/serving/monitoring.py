@@ -53,7 +53,9 @@ class Monitoring(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
         async def watch(request: Any, context: grpc.aio.ServicerContext[Any, Any]) -> AsyncIterator[Any]:
             if self._turns.locked():
-                await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, f"{MOST} watch already")
+                await context.abort(
+                    grpc.StatusCode.RESOURCE_EXHAUSTED, f"too many monitoring streams: the limit is {MOST}"
+                )
             async with self._turns:
                 said = None
                 while True:
@@ -84,7 +86,9 @@ class Monitoring(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
         async def info(requests: Any, context: grpc.aio.ServicerContext[Any, Any]) -> AsyncIterator[Any]:
             if self._turns.locked():
-                await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, f"{MOST} ask already")
+                await context.abort(
+                    grpc.StatusCode.RESOURCE_EXHAUSTED, f"too many monitoring streams: the limit is {MOST}"
+                )
             async with self._turns:
                 async for answer in servicer.ServerReflectionInfo(requests, context):
                     yield answer

@@ -97,7 +97,7 @@ class ArbiterService(pb_grpc.ArbiterServicer):
                 if session.closing.done():
                     await context.abort(grpc.StatusCode.UNAVAILABLE, session.closing.result())
             if reader.cancelled():
-                code, reason = self._ended.get(reader, (grpc.StatusCode.UNAVAILABLE, "the arbiter ends"))
+                code, reason = self._ended.get(reader, (grpc.StatusCode.UNAVAILABLE, "the arbiter is shutting down"))
                 self.refusals.note("session", reason, context.peer())
                 await context.abort(code, reason)
             if found := reader.result():
@@ -144,7 +144,7 @@ class ArbiterService(pb_grpc.ArbiterServicer):
             if packet is not None and isinstance(packet.body, ArbiterReport):
                 if session is None or (session.node, session.incarnation) != (packet.sender, packet.incarnation):
                     if session is not None:
-                        return "one stream carries one life of one node"
+                        return "a stream must carry the reports of only one hamgrd process"
                     if refused := self._open(client.cluster, packet.sender):
                         return refused
                     session = NodeSession(packet.sender, packet.incarnation, source)

@@ -68,10 +68,13 @@ class SqliteStore:
                 self._lock = os.open(state_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
                 fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 if was_open := close_to_others(state_dir, OWN_NAMES):
-                    log.warning("%s: others could read it until now", was_open)
+                    log.warning("%s: other users could read it until now", was_open)
         except BlockingIOError as error:
             os.close(self._lock)
-            raise StoreError(f"state_dir {state_dir}: another hamgr-arbiter uses it; end it first") from error
+            raise StoreError(
+                f"state_dir {state_dir}: another hamgr-arbiter uses it; stop that one first (systemctl stop"
+                " hamgr-arbiter)"
+            ) from error
         except OSError as error:
             raise StoreError(f"state_dir {state_dir}: {error.strerror}") from error
         try:

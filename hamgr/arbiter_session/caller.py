@@ -50,7 +50,9 @@ class Caller:
         assert self._identity is not None
         if time.time() >= self._identity.ends:
             ended = f"{utc_minute(self._identity.ends)}, if this machine's clock is right"
-            raise IdentityError(f"{self._file}: found a certificate that expired at {ended}: `hamgr join` with a token")
+            raise IdentityError(
+                f"{self._file}: found a certificate that expired at {ended}: run `hamgr join` with a new token"
+            )
         if where not in self._channels:
             self._channels[where] = self._secure(where, self._identity)
         return self._channels[where]
@@ -60,14 +62,16 @@ class Caller:
         try:
             status = file.stat()
         except OSError as error:
-            raise IdentityError(f"{file}: {error.strerror}: `hamgr join TOKEN` makes it") from None
+            raise IdentityError(f"{file}: {error.strerror}: `hamgr join TOKEN` creates it") from None
         seen = (status.st_ino, status.st_size, status.st_mtime_ns)
         if seen == self._seen:
             return None
         found = read_identity(file)
         if (found.cluster, found.node) != (self.codec.cluster, self.codec.node):
             us = f"{self.codec.node} of {self.codec.cluster}"
-            raise IdentityError(f"{file}: found the identity of {found.node} of {found.cluster}, allowed one of {us}")
+            raise IdentityError(
+                f"{file}: found the identity of {found.node} of {found.cluster}, allowed the identity of {us}"
+            )
         self._seen = seen
         return found
 

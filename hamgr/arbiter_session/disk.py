@@ -126,7 +126,7 @@ class DiskSession:
             if self._newest is not None:
                 self.send(self._newest)
             code = await process.wait()
-            self._on_lost(f"the process for {self._device} ended ({code}); it is started again")
+            self._on_lost(f"the process for {self._device} ended ({code}); hamgrd restarts it")
         finally:
             loop.remove_reader(ours.fileno())
             self._socket = None
@@ -204,7 +204,9 @@ class DiskSession:
             try:
                 view = _view(reply)
             except (ValueError, DecodeError, zlib.error) as error:
-                self._perform(self._arbiter.failed(_now(), f"{self._device}: a cluster state makes no sense: {error}"))
+                self._perform(
+                    self._arbiter.failed(_now(), f"{self._device}: a stored cluster state is invalid: {error}")
+                )
                 return
             self._perform(self._arbiter.done(_now(), view))
         else:

@@ -110,8 +110,8 @@ def _explained(error: ssl.SSLError) -> str:
     if doubt := doubt_of_clocks(getattr(error, "verify_message", "")):
         return doubt
     if "CERTIFICATE_EXPIRED" in reason:
-        return "our certificate has expired; join anew with a token"
-    return f"no TLS with this arbiter ({reason})"
+        return "this node's certificate has expired; join again with a new token"
+    return f"the TLS handshake with this arbiter failed ({reason})"
 
 
 def _ask(where: str, context: ssl.SSLContext, request: dict[str, Any], authority: bytes) -> dict[str, Any]:
@@ -143,9 +143,11 @@ def _check(pem: str, shown: bytes, fingerprint: bytes) -> None:
         issuer = x509.load_pem_x509_certificate(pem.encode())
         own = x509.load_der_x509_certificate(shown)
     except ValueError:
-        raise ValueError("what answers there is no arbiter") from None
+        raise ValueError("the server at this address is not an arbiter") from None
     if hashlib.sha256(issuer.public_bytes(serialization.Encoding.DER)).digest() != fingerprint:
-        raise ValueError("its authority is not the one of the token: another arbiter, or somebody in between")
+        raise ValueError(
+            "its authority does not match the token: it is a different arbiter, or somebody intercepts the connection"
+        )
     try:
         own.verify_directly_issued_by(issuer)
         names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -153,7 +155,7 @@ def _check(pem: str, shown: bytes, fingerprint: bytes) -> None:
     except (ValueError, TypeError, InvalidSignature, x509.ExtensionNotFound):
         good = False
     if not good:
-        raise ValueError("its certificate is not of the token's authority: somebody is in between")
+        raise ValueError("its certificate is not from the token's authority: somebody intercepts the connection")
     if not own.not_valid_before_utc <= datetime.now(UTC) < own.not_valid_after_utc:
         begins, ends = (utc_minute(at.timestamp()) for at in (own.not_valid_before_utc, own.not_valid_after_utc))
         valid = f"its certificate is valid from {begins} to {ends}"
@@ -175,4 +177,4 @@ def _identity(reply: dict[str, Any], key: str, joining: tuple[str, ...], where: 
             joining,
         )
     except (KeyError, ValueError, TypeError):
-        raise NotReached(f"{where}: its answer makes no sense") from None
+        raise NotReached(f"{where}: its answer is invalid") from None

@@ -62,7 +62,7 @@ class Renewal:
             self._said = ""
         elif said != self._said:
             self._said = said
-            log.warning("the certificate at the arbiter was not looked at: %s", said)
+            log.warning("can't ask the arbiter whether this node's certificate needs renewal: %s", said)
 
     async def close(self) -> None:
         if self._task is not None:

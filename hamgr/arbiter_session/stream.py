@@ -241,4 +241,4 @@ def _said(error: grpc.aio.AioRpcError) -> str:
     """What went wrong, without gRPC's own story around it."""
     told = error.details() or error.code().name
     last = doubt_of_clocks(told) or _STORY.sub("", told)
-    return "no connection came about in time" if last == "tcp handshaker shutdown" else last
+    return "the connection attempt timed out" if last == "tcp handshaker shutdown" else last

@@ -33,9 +33,9 @@ class Device:
             self.size = os.lseek(self._file, 0, os.SEEK_END)
             self.sector: int = struct.unpack("i", fcntl.ioctl(self._file, _BLKSSZGET, bytes(4)))[0]
             if self.size < BLOCKS * BLOCK:
-                raise DeviceError(f"{path} has {self.size} bytes, needed are {BLOCKS * BLOCK} ({BLOCKS} blocks)")
+                raise DeviceError(f"{path} has {self.size} bytes, but hamgr needs {BLOCKS * BLOCK} ({BLOCKS} blocks)")
             if self.sector > BLOCK:
-                raise DeviceError(f"{path} has sectors of {self.sector} bytes, allowed are up to {BLOCK}")
+                raise DeviceError(f"{path} has sectors of {self.sector} bytes, but hamgr supports at most {BLOCK}")
         except BaseException:
             os.close(self._file)
             raise
@@ -92,9 +92,9 @@ def header_for(device: Device, cluster: str) -> Header:
     """The header, if the device is the cluster's. Raises DeviceError, Damaged."""
     header = device.header()
     if header is None:
-        raise DeviceError(f"{device.path} has no hamgr header: `hamgr disk init {device.path}` once, on one node")
+        raise DeviceError(f"{device.path} has no hamgr header: run `hamgr disk init {device.path}` once, on one node")
     if header.cluster != cluster:
-        raise DeviceError(f"{device.path} is of cluster {header.cluster!r}, ours is {cluster!r}")
+        raise DeviceError(f"{device.path} belongs to cluster {header.cluster!r}, but this cluster is {cluster!r}")
     return header
 
 
@@ -103,11 +103,12 @@ def voting_header(device: Device, cluster: str) -> Header:
     header = header_for(device, cluster)
     if header.votes == NOBODY and not device.has_room_for_votes:
         raise DeviceError(
-            f"{device.path} has {device.size} bytes, and as the arbiter it needs {BLOCKS_WITH_VOTES * BLOCK}: enlarge"
-            f" it, then `hamgr disk init {device.path}` once, on one node"
+            f"{device.path} has {device.size} bytes, and as the arbiter it needs {BLOCKS_WITH_VOTES * BLOCK}:"
+            f" enlarge it, then run `hamgr disk init {device.path}` once, on one node"
         )
     if header.votes == NOBODY:
         raise DeviceError(
-            f"{device.path} was made without the arbiter's vote: `hamgr disk init {device.path}` once, on one node"
+            f"{device.path} was initialised without the arbiter's vote: run `hamgr disk init {device.path}`"
+            " once, on one node"
         )
     return header

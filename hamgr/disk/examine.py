@@ -30,7 +30,10 @@ def faults(path: str, cluster: str, nodes: list[str]) -> list[str]:
         try:
             newest_slip(blocks[slot * VOTE_BLOCKS * BLOCK :], header.votes, slot)
         except Damaged as error:
-            found.append(f"{path}: nobody knows how {node} voted: {error}; `--new-votes` forgets all votes")
+            found.append(
+                f"{path}: nobody knows how {node} voted: {error}; `hamgr disk init {path} --new-votes` forgets all"
+                " votes"
+            )
     return found
 
 

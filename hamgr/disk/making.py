@@ -35,7 +35,7 @@ _BLKID_NOTHING = 2
 def make(device: Device, cluster: str, nodes: Sequence[str], proven_ms: int, force: bool) -> tuple[Header, str]:
     """The header, and what was done, in a sentence. Raises DeviceError with what else is there, unless forced."""
     if len(nodes) > SLOTS:
-        raise DeviceError(f"{len(nodes)} nodes, a device has {SLOTS} slots")
+        raise DeviceError(f"the cluster has {len(nodes)} nodes, but a disk has only {SLOTS} slots")
     try:
         old = device.header()
         damage = ""
@@ -77,7 +77,7 @@ def _extend(device: Device, old: Header, nodes: Sequence[str], proven_ms: int) -
     more = [f"slots for {', '.join(new)} too"] if new else []
     more += ["room for the arbiter's vote"] if adds_votes else []
     more += [f"a proven time of {proven_ms} ms"] if proven_ms != old.proven_ms else []
-    return header, f"{device.path}, a disk of cluster {old.cluster}, has {' and '.join(more)} now"
+    return header, f"{device.path} (cluster {old.cluster}) now has {' and '.join(more)}"
 
 
 def renew_votes(device: Device, header: Header) -> Header:
@@ -131,9 +131,9 @@ def _asked_blkid(path: str) -> list[str]:
             [program, "-p", "-o", "export", path], capture_output=True, text=True, timeout=ASK_TIMEOUT, check=False
         )
     except (OSError, subprocess.TimeoutExpired) as error:
-        raise DeviceError(f"{path}: blkid did not say what is on it: {error}") from None
+        raise DeviceError(f"{path}: blkid could not examine it: {error}") from None
     if ended.returncode == _BLKID_NOTHING:
         return []
     facts = dict(line.partition("=")[::2] for line in ended.stdout.splitlines())
     kinds = [facts[name] for name in ("TYPE", "PTTYPE") if name in facts]
-    return [f"{' and '.join(kinds)}, as blkid says"] if kinds else ["something that blkid can't tell for sure"]
+    return [f"{' and '.join(kinds)}, as blkid says"] if kinds else ["data that blkid can't identify"]

@@ -177,9 +177,9 @@ def decode_header(block: bytes, place: int) -> Header | None:
             bytes.fromhex(values.get("votes", NOBODY.hex())),
         )
     except (ValueError, KeyError, TypeError, RecursionError) as error:
-        raise Damaged(f"a header that makes no sense: {error}") from None
+        raise Damaged(f"an invalid header: {error}") from None
     if {len(header.uuid), len(header.votes)} != {len(NOBODY)} or len(header.nodes) > SLOTS:
-        raise Damaged("a header that makes no sense")
+        raise Damaged("an invalid header")
     return header
 
 
@@ -274,7 +274,7 @@ def decode_cell(block: bytes, slot: int, number: int) -> Cell:
     check_seal(block, cell_place(slot, number), "frame")
     magic, life, its_number, part, parts, length = _CELL.unpack_from(block)
     if magic != _CELL_MAGIC or its_number != number or length > PAYLOAD:
-        raise Damaged(f"frame {its_number} where {number} was looked for")
+        raise Damaged(f"frame {its_number} instead of frame {number}")
     return Cell(life, its_number, part, parts, block[_CELL.size : _CELL.size + length])
 
 

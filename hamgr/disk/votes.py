@@ -95,14 +95,14 @@ def decode_slip(block: bytes, votes: bytes, slot: int, copy: int) -> WrittenSlip
     check_seal(block, slip_place(slot, copy), "slip")
     magic, its_votes, its_slot, serial, *numbers, decided, length, value = _SLIP.unpack_from(block)
     if magic != _SLIP_MAGIC or its_slot != slot:
-        raise Damaged("a slip of another slot")
+        raise Damaged("a stored vote of another slot")
     if its_votes != votes:
         return WrittenSlip(serial)
     epoch, ballot, accepted, life = numbers
     try:
         return WrittenSlip(serial, Slip(epoch, ballot, accepted, value[:length].decode(), life, bool(decided)))
     except UnicodeDecodeError as error:
-        raise Damaged(f"a slip that makes no sense: {error}") from None
+        raise Damaged(f"an invalid stored vote: {error}") from None
 
 
 def newest_slip(blocks: bytes, votes: bytes, slot: int) -> WrittenSlip:

@@ -81,7 +81,7 @@ class Voter:
             if request["do"] == "look":
                 return self._look(device, header, request["states"])
             if request["votes"] != header.votes.hex():
-                raise DeviceError(f"{self._path} was initialised anew")
+                raise DeviceError(f"{self._path} was initialised again")
             match request["do"]:
                 case "claim":
                     claim = WrittenClaim(
@@ -135,7 +135,7 @@ class Voter:
         state = self._newest_state(device, header) if states else None
         # Behind all that was read: who has it initialised anew writes the header first.
         if voting_header(device, self._cluster) != header:
-            raise DeviceError(f"{self._path} was initialised anew, or has other slots now")
+            raise DeviceError(f"{self._path} was initialised again, or its slots have changed")
         content = None if state is None else {"content": state.content.hex()}
         return {"votes": header.votes.hex(), "store": header.uuid.hex(), "slots": slots, "state": content}
 

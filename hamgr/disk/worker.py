@@ -268,7 +268,7 @@ class Session:
         self._survived((failed[0].strerror or str(failed[0])) if failed else "this machine was not reset")
 
     def _survived(self, reason: str) -> None:
-        self._worker.tell(DOWN, f"a poison pill could not be swallowed: {self._place.reset}: {reason}".encode())
+        self._worker.tell(DOWN, f"a poison pill could not reset this machine: {self._place.reset}: {reason}".encode())
 
     def _lease(self, blocks: bytes, slot: int) -> Lease | None:
         """None for a torn one too: it is just being written, and whole at the next look."""
@@ -299,9 +299,9 @@ class Session:
     def _check_header(self) -> None:
         header: Header = header_for(self._device, self._place.cluster)
         if header.uuid != self._header.uuid:
-            raise DeviceError(f"{self._device.path} was initialised anew")
+            raise DeviceError(f"{self._device.path} was initialised again")
         if header.nodes != self._header.nodes:
-            raise DeviceError(f"{self._device.path} has other slots now")
+            raise DeviceError(f"the slots of {self._device.path} have changed")
 
 
 def _reset(trigger: int, failed: list[OSError]) -> None:

@@ -100,5 +100,8 @@ class Acceptor(pb_grpc.PeerServicer):
         self._strangers[patience] = None
 
     def _tell_impostor(self, source: str, speakers: frozenset[str] | None) -> None:
-        text = "link %s: a stream from %s with the certificate of %s spoke as another node: ended; look at that machine"
+        text = (
+            "link %s: closed a stream from %s: it has the certificate of %s, but spoke as another node; check that"
+            " machine"
+        )
         log.error(text, self._link, source, ", ".join(sorted(speakers or ())) or "nobody")

@@ -152,7 +152,7 @@ class Codec:
             raise Rejected(RejectReason.WRONG_LINK)
         try:
             if found.incarnation == 0:
-                raise ValueError("incarnation 0, which is no life")
+                raise ValueError("incarnation 0, which is invalid")
             body = body_in(found)
         except ValueError as error:
             raise Rejected(RejectReason.MALFORMED) from error

@@ -78,7 +78,7 @@ class DiskLink:
             loop.add_reader(ours.fileno(), self._readable)
             self._tick()
             code = await process.wait()
-            self._change(False, f"the process for {self._device} ended ({code}); it is started again")
+            self._change(False, f"the process for {self._device} ended ({code}); hamgrd restarts it")
         finally:
             if self._closing:
                 # The farewell may still wait.
@@ -121,7 +121,9 @@ class DiskLink:
         elif kind == PILL:
             sender = rest[len(NOBODY) :].decode(errors="replace")
             does = (
-                f"{self._place.reset} resets this machine" if self._place.reset else "the link has no `reset`: nothing"
+                f"{self._place.reset} resets this machine"
+                if self._place.reset
+                else ("ignored, because the link has no `reset`")
             )
             log.critical("link %s: a poison pill from %s: %s", self._name, sender, does)
 
@@ -162,7 +164,7 @@ class DiskLink:
             self._socket.send(RENEW.pack(state) + batch)
         except BlockingIOError:
             # The worker waits for the disk, and has not taken what it was told before.
-            self._listener.failed(self._name, "the disk takes nothing")
+            self._listener.failed(self._name, "the disk accepts no writes")
             return
         except OSError:
             return  # The worker ended.

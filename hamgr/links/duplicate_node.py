@@ -57,8 +57,8 @@ class Doubles(Counters):
 
     def _text(self) -> str:
         return (
-            f"another machine speaks as {self._node}, too: {self._where}; it is a copy of this one, or this one is"
-            " a copy of it: switch the copy off"
+            f"another machine speaks as {self._node}, too: {self._where}. One of the two machines is a copy:"
+            " switch the copy off"
         )
 
     def warnings(self) -> tuple[str, ...]:

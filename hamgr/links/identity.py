@@ -63,7 +63,7 @@ def read_identity(path: Path, owner: int | None = None) -> Identity:
         identity = Identity(**found)
         _check(identity)
     except (ValueError, TypeError, KeyError, AttributeError):
-        found_there, allowed = "something else", "what `hamgr join TOKEN` writes"
+        found_there, allowed = "something else", "a file from `hamgr join TOKEN`"
         raise IdentityError(f"{path}: found {found_there}, allowed {allowed}") from None
     return identity
 
@@ -86,12 +86,15 @@ def fault_of(path: Path, cluster: str, node: str, now: float) -> str:
     except IdentityError as error:
         return str(error)
     if (found.cluster, found.node) != (cluster, node):
-        return f"{path} is the identity of {found.node} of cluster {found.cluster}: no vote; `hamgr join` here"
+        return (
+            f"{path} is the identity of {found.node} of cluster {found.cluster}, so this node gets no vote; run"
+            " `hamgr join` here"
+        )
     left = found.ends - now
     if left < 0:
-        return f"the certificate in {path} has expired: no vote; `hamgr join` with a token"
+        return f"the certificate in {path} has expired, so this node gets no vote; run `hamgr join` with a new token"
     if left < ENDS_SOON:
-        ends = f"ends in {left / 86400:.1f} days and was not renewed"
+        ends = f"expires in {left / 86400:.1f} days and was not renewed"
         return f"the certificate in {path} {ends}: `hamgr join --renew` says why"
     return ""
 

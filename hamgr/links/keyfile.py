@@ -88,7 +88,7 @@ def retire_key(path: Path, number: int) -> Keys:
     def change(keys: Keys, lines: list[str]) -> list[str]:
         _check_known(path, keys, number)
         if keys.active == number:
-            raise KeyChangeError(f"key {number} of {path} seals: activate another one first")
+            raise KeyChangeError(f"key {number} of {path} is the active key: activate another one first")
         del lines[_line_of(lines, number)]
         return lines
 
@@ -115,8 +115,8 @@ def _change(path: Path, change: Callable[[Keys, list[str]], list[str]]) -> Keys:
         text = read_private(path, None)
         if is_authkeys(text):
             raise KeyChangeError(
-                f"{path} is a file of Heartbeat's, with secrets that hamgr derives its keys from: change it by hand, "
-                "and `hamgr key reload`; or take a key file of hamgr's own (`hamgr import DIR --key-file FILE`)"
+                f"{path} is Heartbeat's authkeys file, which hamgr does not edit. Change it by hand and run"
+                " `hamgr key reload`, or convert it with `hamgr import DIR --key-file FILE`"
             )
         lines = [f"{line}\n" for line in text.removesuffix("\n").split("\n")]
         changed = "".join(change(parse_keys(path, text), lines))

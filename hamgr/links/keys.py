@@ -147,7 +147,7 @@ def _parse(path: Path, number: int, content: list[str]) -> tuple[int, Key]:
     try:
         key = bytes.fromhex(content[-1])
     except ValueError as error:
-        raise KeyFileError(path, "a key that is not hexadecimal", "hexadecimal digits, two a byte", number) from error
+        raise KeyFileError(path, "a key that is not hexadecimal", "hexadecimal digits, two per byte", number) from error
     if len(key) < KEY_BYTES or (len(key) > KEY_BYTES and method in EXACT):
         found, more = f"a {method.value} key of {len(key)} bytes", "" if method in EXACT else " or more"
         raise KeyFileError(path, found, f"{KEY_BYTES} bytes{more}", number)

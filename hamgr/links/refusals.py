@@ -48,11 +48,14 @@ class Refusals:
         peer = next((name for (on, address), name in self._peers.items() if on == link and _is(source, address)), "")
         if reason is RejectReason.UNKNOWN_NODE:
             self._note(
-                f"{sender} speaks as a node of this cluster, but it is none by the configuration of"
-                f" {self._node}: it was removed, or not added yet; stop its hamgrd, or: hamgr node add {sender}"
+                f"{sender} speaks as a node of this cluster, but the configuration of {self._node} does not list"
+                f" it. If you removed it, stop its hamgrd. If it is new, run: hamgr node add {sender}"
             )
         elif reason is RejectReason.OTHER_CLUSTER:
-            self._note(f"{peer or source} speaks for another cluster with this one's key: give each its own key")
+            self._note(
+                f"{peer or source} belongs to another cluster, but uses this cluster's key: give each cluster its"
+                " own key"
+            )
         elif reason is RejectReason.UNAUTHENTICATED and peer:
             self._note(self._keys(peer))
         elif reason is RejectReason.UNAUTHENTICATED and not any(on == link for on, _address in self._peers):

@@ -57,7 +57,7 @@ class SerialLink:
     async def open(self) -> None:
         with suppress(OSError):
             if not stat.S_ISCHR(os.stat(self._device).st_mode):
-                raise LinkError(f"link {self._name}: {self._device} is no device: name a serial line (/dev/ttyS0)")
+                raise LinkError(f"link {self._name}: {self._device} is not a device: name a serial line (/dev/ttyS0)")
         self._open()
 
     def _open(self) -> None:
@@ -92,7 +92,7 @@ class SerialLink:
             self._lose(_reason(error))
             return
         if not data:
-            self._lose("the device was taken away")
+            self._lose("the device was removed")
             return
         noise = self._deframer.noise
         for frame in self._deframer.feed(data):

@@ -90,7 +90,7 @@ def bind_error(address: str, port: int) -> str:
     family = socket.AF_INET6 if ipaddress.ip_address(address).version == 6 else socket.AF_INET
     try:
         with socket.create_server((address, port), family=family):
-            return "refused, though it is free now"
+            return "the port was refused, but is free now"
     except OSError as error:
         return os.strerror(error.errno) if error.errno else str(error)
 
@@ -98,7 +98,7 @@ def bind_error(address: str, port: int) -> str:
 def log_end(task: asyncio.Task[None]) -> None:
     """Say why a task ended that should have run until it was cancelled (for Task.add_done_callback)."""
     if not task.cancelled() and (error := task.exception()) is not None:
-        log.error("%s ended by an error of hamgr; restart the daemon", task.get_name(), exc_info=error)
+        log.error("%s ended because of a bug in hamgr; restart hamgrd", task.get_name(), exc_info=error)
 
 
 class Outgoing:

@@ -87,7 +87,7 @@ def ends_soon(config: TlsConfig, node: str, now: datetime) -> str:
         return ""
     if now < ends - WARN_BEFORE:
         return ""
-    return f"{config.certificate} ends {ends:%Y-%m-%d %H:%M} UTC: renew it (`hamgr tls issue`) before its links end"
+    return f"{config.certificate} expires {ends:%Y-%m-%d %H:%M} UTC: renew it with `hamgr tls issue`"
 
 
 def names_of(certificate: x509.Certificate) -> frozenset[str]:
@@ -196,7 +196,11 @@ class Credentials:
         except TlsError as error:
             if str(error) != self.problem:
                 self.problem = str(error)
-                kept = "the old certificate stays in use" if self.current is not None else "the link waits for others"
+                kept = (
+                    "the old certificate stays in use"
+                    if self.current is not None
+                    else ("the link waits for usable files")
+                )
                 log.error("link %s: %s; %s", self._link, self.problem, kept)
             return False
         self.problem = ""
@@ -224,11 +228,11 @@ class Credentials:
         if self._warned is None or now - self._warned >= timedelta(days=1) or self._warned < end <= now:
             self._warned = now
             if now < end:
-                level, text = logging.WARNING, "ends %s UTC; renew it, hamgrd takes the new file by itself"
+                level, text = logging.WARNING, "expires %s UTC; renew it, and hamgrd loads the new file by itself"
             else:
                 level, text = (
                     logging.ERROR,
-                    "ended %s UTC: until it is renewed, the cluster's key alone guards the link",
+                    "expired %s UTC: until you renew it, only the cluster's key protects the link",
                 )
             told = text % f"{end:%Y-%m-%d %H:%M}"
             log.log(level, "link %s: the certificate %s %s", self._link, self._config.certificate, told)

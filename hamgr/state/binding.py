@@ -28,8 +28,9 @@ def bind(store: StateStore, here: Hardware) -> int:
     likeness, differences = bound.compare(here), bound.differences(here)
     if likeness is Likeness.ANOTHER:
         raise StoreError(
-            f"state_dir {store.path}: {store.node} runs on another machine ({differences}), and a copy of it must not"
-            " run beside it: switch this machine off; or, if the other one is off for good, say `hamgr adopt` here"
+            f"state_dir {store.path}: {store.node} runs on another machine ({differences}), and a copy must not"
+            " run beside it. Switch this machine off. If the other one is off for good, run `hamgr adopt` here"
+            " instead"
         )
     if likeness is Likeness.DOUBTFUL:
         log.warning(

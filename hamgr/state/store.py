@@ -93,7 +93,8 @@ class StateStore:
             private_directory(state_dir)
             if was_open := close_to_others(state_dir, OWN_NAMES):
                 log.warning(
-                    "%s: others could read it until now. Passwords of a pushed configuration may be known", was_open
+                    "%s: other users could read it until now. They may know the passwords in a pushed configuration",
+                    was_open,
                 )
             self._lock = os.open(state_dir / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         except OSError as error:

@@ -63,7 +63,7 @@ def test_a_copy_of_a_node_refuses_to_start_and_says_what_to_do(lab: LabFactory) 
     assert refused.returncode == 2
     (said,) = [line for line in refused.stderr.splitlines() if line.startswith("hamgrd: ")]
     assert "b runs on another machine (its network cards were 02:77:00:00:01:02" in said
-    assert "say `hamgr adopt` here" in said
+    assert "run `hamgr adopt` here" in said
 
 
 def test_a_disk_that_was_moved_to_another_machine_goes_on_there_after_an_adoption(lab: LabFactory) -> None:

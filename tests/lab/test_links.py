@@ -162,7 +162,7 @@ def test_ended_certificates_cost_no_healthy_node_its_power(lab: Callable[..., La
     cluster.wait_for_owner("a", 40)
     for node in "ab":
         end_soon(cluster.layout.tls, cluster.layout.disk(node) / "node.pem")
-    cluster.wait(lambda: all("cluster's key alone" in cluster.node(node).log() for node in "ab"), 30, "the end")
+    cluster.wait(lambda: all("only the cluster's key" in cluster.node(node).log() for node in "ab"), 30, "the end")
     for _ in range(2):
         cluster.cut("b", "lan")
         time.sleep(2)

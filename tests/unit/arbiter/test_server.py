@@ -267,7 +267,7 @@ async def test_its_keys_are_read_again_and_a_mistaken_file_changes_nothing(confi
             good = file.read_text()
             file.write_text(good + "x\n")
             process.send_signal(signal.SIGHUP)
-            assert "one.key, line 3: 1 word(s), allowed" in await line_with(process, "the keys stay as they were")
+            assert "one.key, line 3: 1 word(s), allowed" in await line_with(process, "the previous keys stay in use")
             await a.answer(replace(REPORT, sent_us=2))
             file.write_text(good)
             add_key(file, Method.CHACHA20_POLY1305)
@@ -331,7 +331,7 @@ def test_list_and_show_tell_the_votes(config: Path) -> None:
         [*COMMAND, "init", "one", "--config", str(config)], capture_output=True, text=True, check=False
     )
     assert again.returncode == 1
-    assert "no hamgr-arbiter serves now" in listed.stderr
+    assert "no hamgr-arbiter is running" in listed.stderr
     show = [*COMMAND, "show", "two", "--config", str(config)]
     shown = subprocess.run(show, capture_output=True, text=True, check=True)
     assert shown.stdout == "two: has not learned the epoch; last vote: none yet\n"

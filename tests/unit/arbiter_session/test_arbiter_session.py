@@ -194,7 +194,7 @@ STORY = "failed to connect to all addresses; last error: UNKNOWN: "
 @pytest.mark.parametrize(
     ("told", "said"),
     [
-        (STORY + "ipv4:10.0.0.9:5410: tcp handshaker shutdown", "no connection came about in time"),
+        (STORY + "ipv4:10.0.0.9:5410: tcp handshaker shutdown", "the connection attempt timed out"),
         (STORY + "ipv6:%5B::1%5D:5410: Failed to connect to remote host: No route to host", "No route to host"),
         (STORY + "Ssl handshake failed: CERTIFICATE_VERIFY_FAILED", "Ssl handshake failed: CERTIFICATE_VERIFY_FAILED"),
         ("cluster office is not enrolled here", "cluster office is not enrolled here"),

@@ -204,7 +204,7 @@ async def test_a_disk_without_the_arbiters_part_is_no_answer_and_says_what_to_do
 ) -> None:
     node = Node("a", two_ends[0], tmp_path)
     await node.start()
-    wanted = f"{two_ends[0]} has no hamgr header: `hamgr disk init {two_ends[0]}` once, on one node"
+    wanted = f"{two_ends[0]} has no hamgr header: run `hamgr disk init {two_ends[0]}` once, on one node"
     await node.until(lambda: wanted in node.lost)
     await node.close()
     assert not node.answer.voter

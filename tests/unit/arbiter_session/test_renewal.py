@@ -36,7 +36,9 @@ async def test_what_was_renewed_is_told_and_what_is_good_is_not(tmp_path: Path, 
 
 async def test_a_failure_is_told_once_as_long_as_it_is_the_same(tmp_path: Path, caplog: Caplog) -> None:
     fails = Renewal(tmp_path / "id", tmp_path / "c", program(tmp_path, "echo it was revoked >&2; exit 1"))
-    assert await told(fails, caplog, times=2) == ["the certificate at the arbiter was not looked at: it was revoked"]
+    assert await told(fails, caplog, times=2) == [
+        "can't ask the arbiter whether this node's certificate needs renewal: it was revoked"
+    ]
 
 
 async def test_a_program_that_hangs_holds_nothing_up(
@@ -44,4 +46,6 @@ async def test_a_program_that_hangs_holds_nothing_up(
 ) -> None:
     monkeypatch.setattr("hamgr.arbiter_session.renewal.PATIENCE", 0.2)
     hangs = Renewal(tmp_path / "id", tmp_path / "c", program(tmp_path, "exec sleep 60"))
-    assert await told(hangs, caplog) == ["the certificate at the arbiter was not looked at: it did not end in time"]
+    assert await told(hangs, caplog) == [
+        "can't ask the arbiter whether this node's certificate needs renewal: it did not end in time"
+    ]

@@ -150,7 +150,7 @@ def test_a_reload_takes_new_keys_and_keeps_the_old_ones_if_a_file_is_wrong(arbit
         good = arbiter.there(key).read_text()
         arbiter.place(key, "nonsense\n", 0o600)
         arbiter.says(f"systemctl reload {UNIT}")
-        arbiter.until(lambda: "the keys stay as they were" in arbiter.journal(UNIT), "the mistake to be told")
+        arbiter.until(lambda: "the previous keys stay in use" in arbiter.journal(UNIT), "the mistake to be told")
         assert (arbiter.pid(UNIT), arbiter.shown(UNIT, "ActiveState")) == (running, "active")
         # A start with it is a mistake that no second try mends.
         arbiter.says(f"systemctl stop {UNIT}")

@@ -168,7 +168,10 @@ def test_a_disk_of_another_cluster_is_refused_with_its_name_and_when_it_was_last
         device.write(lease_place(0), encode_lease(lease))
     assert disk(tmp_path, "init", a) == 1
     assert "holds leases of hamgr cluster 'lab', last written " in capsys.readouterr().err
-    with Device(a) as device, pytest.raises(DeviceError, match="is of cluster 'lab', ours is 'office'"):
+    with (
+        Device(a) as device,
+        pytest.raises(DeviceError, match="belongs to cluster 'lab', but this cluster is 'office'"),
+    ):
         header_for(device, "office")
 
 

@@ -60,7 +60,8 @@ def test_a_disk_that_was_made_without_votes_says_what_to_do(two_ends: tuple[str,
         for place in (0, 1):
             device.write(place, encode_header(dataclasses.replace(header, votes=NOBODY), place))
     voter = Voter(two_ends[0], "office", "a", str(tmp_path / "lock"))
-    wanted = f"{two_ends[0]} was made without the arbiter's vote: `hamgr disk init {two_ends[0]}` once, on one node"
+    wanted = f"{two_ends[0]} was initialised without the arbiter's vote:"
+    wanted += f" run `hamgr disk init {two_ends[0]}` once, on one node"
     assert look(voter) == {"failed": wanted}
     with Device(two_ends[0]) as device:
         _, done = make(device, "office", NODES, 2000, force=False)
@@ -107,7 +108,7 @@ def test_a_slip_that_is_damaged_in_both_copies_is_told_of_until_the_votes_are_re
     assert "nobody knows how a voted" in faults(two_ends[0], "office", ["a", "b"])[0]
     with Device(two_ends[0]) as device:
         renew_votes(device, header_for(device, "office"))
-    assert "initialised anew" in look(b)["failed"]
+    assert "initialised again" in look(b)["failed"]
     assert [slot["slip"] for slot in look(b)["slots"]] == [None, None]
 
 
@@ -119,7 +120,7 @@ def test_a_request_of_before_the_votes_were_renewed_is_not_done(
     with Device(two_ends[1]) as device:
         renew_votes(device, header_for(device, "office"))
     look(a)
-    assert "initialised anew" in a.answer({"do": "slip", "votes": before, "slip": SLIP})["failed"]
+    assert "initialised again" in a.answer({"do": "slip", "votes": before, "slip": SLIP})["failed"]
     assert look(a)["slots"][0]["slip"] is None
 
 

@@ -220,7 +220,7 @@ def test_a_node_that_can_not_reset_itself_says_nothing(machine: Machine, two_end
     assert "outcome unknown: b did not acknowledge the pill within 1 s; its lease goes on" in done.stderr
     assert machine.process is not None
     assert machine.process.stdout is not None
-    assert "a poison pill could not be swallowed: " in machine.process.stdout.readline()
+    assert "a poison pill could not reset this machine: " in machine.process.stdout.readline()
 
 
 def test_a_lease_that_stands_proves_nothing(machine: Machine, two_ends: tuple[str, str]) -> None:
@@ -381,7 +381,7 @@ def test_a_foreign_disk_and_one_without_the_node_get_no_pill(machine: Machine, t
     done = agent(two_ends[0], cluster="office")
     assert (done.returncode, done.stderr) == (
         1,
-        f"fence_hamgr_disk: failed: {two_ends[0]} is of cluster 't', ours is 'office'\n",
+        f"fence_hamgr_disk: failed: {two_ends[0]} belongs to cluster 't', but this cluster is 'office'\n",
     )
     assert "has no slot for c: it has a, b" in agent(two_ends[0], plug="c").stderr
     assert "b never wrote to" in agent(two_ends[0]).stderr

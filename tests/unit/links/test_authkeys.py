@@ -61,7 +61,7 @@ def test_others_may_not_read_it(tmp_path: Path) -> None:
 def test_hamgr_does_not_change_it(tmp_path: Path) -> None:
     file = authkeys(tmp_path, "auth 1\n1 sha1 x\n2 sha1 y\n")
     for change in (lambda: add_key(file, Method.SHA1), lambda: activate_key(file, 2), lambda: retire_key(file, 2)):
-        with pytest.raises(KeyChangeError, match="change it by hand, and `hamgr key reload`"):
+        with pytest.raises(KeyChangeError, match="Change it by hand and run `hamgr key reload`"):
             change()
     assert file.read_text() == "auth 1\n1 sha1 x\n2 sha1 y\n"
 

@@ -167,7 +167,7 @@ async def test_the_lease_moves_while_the_loop_runs_and_stands_when_the_link_is_c
 async def test_a_disk_of_another_cluster_is_not_used(disk: tuple[str, str]) -> None:
     a = End("a", disk[0], cluster="office")
     async with opened(a):
-        await until(lambda: "is of cluster 't', ours is 'office'" in a.detail)
+        await until(lambda: "belongs to cluster 't', but this cluster is 'office'" in a.detail)
         a.link.send("b", b"frame", "Heartbeat")
     assert a.failures == 1
     assert beat_of(disk[1], 0) == 0
@@ -176,7 +176,7 @@ async def test_a_disk_of_another_cluster_is_not_used(disk: tuple[str, str]) -> N
 async def test_a_disk_that_is_not_there_or_not_ours_yet_is_used_when_it_is(two_ends: tuple[str, str]) -> None:
     a = End("a", two_ends[0])
     async with opened(a):
-        await until(lambda: "has no hamgr header: `hamgr disk init" in a.detail)
+        await until(lambda: "has no hamgr header: run `hamgr disk init" in a.detail)
         with Device(two_ends[1]) as device:
             make(device, "t", ("a", "b"), 1000, force=False)
         await until(lambda: a.up)

@@ -33,7 +33,7 @@ def test_a_part_that_is_missing_is_one_clear_error(tmp_path: Path, key: str) -> 
     found = json.loads((tmp_path / "id").read_text())
     del found[key]
     (tmp_path / "id").write_text(json.dumps(found))
-    with pytest.raises(IdentityError, match="allowed what `hamgr join TOKEN` writes"):
+    with pytest.raises(IdentityError, match="allowed a file from `hamgr join TOKEN`"):
         read_identity(tmp_path / "id")
 
 
@@ -75,7 +75,7 @@ def test_half_a_token_is_none_and_is_not_repeated(text: str) -> None:
         ("office", "a", 60, ""),
         ("office", "b", 60, "is the identity of a of cluster office"),
         ("shop", "a", 60, "is the identity of a of cluster office"),
-        ("office", "a", 3, "ends in 3.0 days and was not renewed"),
+        ("office", "a", 3, "expires in 3.0 days and was not renewed"),
         ("office", "a", -1, "has expired"),
     ],
 )

@@ -157,7 +157,7 @@ def test_activation_moves_the_line_to_the_front_and_keeps_every_comment(tmp_path
 
 def test_a_retired_key_is_gone_and_the_one_that_seals_can_not_be_retired(tmp_path: Path) -> None:
     path = key_file(tmp_path, COMMENTED)
-    with pytest.raises(KeyChangeError, match=r"key 1 of .* seals: activate another one first"):
+    with pytest.raises(KeyChangeError, match=r"key 1 of .* is the active key: activate another one first"):
         retire_key(path, 1)
     assert list(retire_key(path, 5).keys) == [1]
     assert path.read_text() == f"# head: \u00e9\n\n1 {KEY}  # of spring\n\n# more to come\n"

@@ -35,7 +35,7 @@ def frame(sender: str, key: bytes = KEY, cluster: str = "t") -> bytes:
     ("sent", "told"),
     [
         (frame("b", OTHER), "b and a have different keys: copy the right /k"),
-        (frame("b", cluster="u"), "b speaks for another cluster with this one's key"),
+        (frame("b", cluster="u"), "b belongs to another cluster, but uses this cluster's key"),
     ],
     ids=["one digit", "another cluster"],
 )

@@ -224,5 +224,5 @@ async def test_a_line_that_another_program_uses_is_waited_for(cable: Cable) -> N
 async def test_what_is_no_device_is_an_error(tmp_path: Path, cable: Cable) -> None:
     cable.close()
     Path(cable.ends["a"]).write_text("")
-    with pytest.raises(LinkError, match="ttyA is no device"):
+    with pytest.raises(LinkError, match="ttyA is not a device"):
         await End("a", cable).link.open()

@@ -109,7 +109,7 @@ async def test_a_nodes_certificate_can_not_speak_for_another_node(
             with pytest.raises(grpc.aio.AioRpcError, match="other-speaker"):
                 await said(call, "b")
         assert a.transport.counters.of("lan").rejected == {RejectReason.OTHER_SPEAKER: 1}
-        assert "with the certificate of c spoke as another node" in caplog.text
+        assert "it has the certificate of c, but spoke as another node" in caplog.text
         await a.hears_anew()
         async with dialled(link, issue("b", AUTHORITY)) as call:
             assert await said(call, "b") is grpc.aio.EOF
@@ -205,7 +205,7 @@ async def test_a_certificate_that_is_not_valid_yet_leaves_the_link_down_until_an
         up, detail = await a.change()
         assert not up
         assert "found a certificate valid from" in detail
-        assert "the link waits for others" in caplog.text
+        assert "the link waits for usable files" in caplog.text
         put(tmp_path / "a", AUTHORITY, issue("a", AUTHORITY))
         assert (await a.change())[0]
         await a.hears_anew()
@@ -223,7 +223,7 @@ async def test_a_link_outlives_its_certificates(tmp_path: Path, caplog: pytest.L
             await until(lambda: credentials(a).ended and credentials(b).ended, "the end")
             await a.hears_anew()
             await b.hears_anew()
-        await until(lambda: "the cluster's key alone guards the link" in caplog.text, "the end is told")
+        await until(lambda: "only the cluster's key protects the link" in caplog.text, "the end is told")
         async with running(b := End("b", link, life=next(lives), tls=files(tmp_path / "b"))):
             await a.hears_anew()
             await b.hears_anew()

@@ -69,9 +69,9 @@ async def test_a_token_is_for_so_many_nodes_each_once(path: Path, capsys: Capsys
         key = joining.fresh_key()
         await joined(text, "a", key)
         await joined(text, "a", key)  # the answer was lost
-        assert "a has joined by this token already, with another key" in await refused(text, "a")
+        assert "a has already joined with this token and a different key" in await refused(text, "a")
         await joined(text, "b")
-        assert "all 2 places of the token are taken: a, b" in await refused(text, "c")
+        assert "the token is used up: it is for 2 node(s), and these have joined: a, b" in await refused(text, "c")
 
 
 async def test_a_token_may_be_for_certain_nodes_and_ends(
@@ -95,7 +95,7 @@ async def test_who_has_no_token_or_the_wrong_arbiter_learns_nothing(path: Path, 
         elsewhere = Token("shop", good.joining, good.authority, good.secret)
         assert "no such token" in await refused(str(elsewhere), "a")
         other = Token("office", good.joining, bytes(32), good.secret)
-        with pytest.raises(joining.NotReached, match="its authority is not the one of the token"):
+        with pytest.raises(joining.NotReached, match="its authority does not match the token"):
             await joined(str(other), "a")
         assert sum(host.refusals.counts.values()) == 2  # the last one said nothing that could be refused
         await joined(str(good), "a")
@@ -158,7 +158,7 @@ async def test_a_revoked_node_is_out_at_once_and_told_why(path: Path, tmp_path: 
             await a.answer()
             await b.answer()
             assert await command(path, "revoke", "office", "b") == 0
-            assert "the hamgr-arbiter here took it" in capsys.readouterr().out
+            assert "the running hamgr-arbiter has loaded the change" in capsys.readouterr().out
             for _ in range(2):  # the stream ends, and the next one is refused
                 assert "the certificate of b in cluster office was revoked: by" in await b.why_lost()
             await a.answer()
@@ -252,12 +252,12 @@ async def test_an_authority_is_replaced_and_no_node_is_cut_off(path: Path, tmp_p
         a, b = await pair(path, capsys, "office")
         assert await command(path, "ca", "new") == 0
         assert await command(path, "ca", "activate", "2") == 1
-        assert "a of office, b of office: does not know authority 2 yet" in capsys.readouterr().err
+        assert "authority 2 is not yet known to a of office, b of office" in capsys.readouterr().err
         told = [await asyncio.to_thread(joining.renew, identity, False) for identity in (a, b)]  # it is time by itself
         assert all(isinstance(identity, Identity) for identity in told)
         assert await command(path, "ca", "activate", "2") == 0
         assert await command(path, "ca", "retire", "1") == 1
-        assert "has a certificate of authority 1" in capsys.readouterr().err
+        assert "authority 1 is still used by" in capsys.readouterr().err
         assert isinstance(told[0], Identity)
         member = Member(tmp_path, told[0])
         async with speaking(member):

@@ -178,13 +178,13 @@ async def test_votes_are_kept_by_a_user_with_a_certificate_and_not_while_etcd_do
         guarded.etcd.ctl("user", "delete", "guest")
         await office.voted()
         guarded.etcd.ctl("user", "revoke-role", "hamgr", "arbiters")
-        await office.refused("etcd lets user hamgr not read and write below /hamgr-arbiter/")
+        await office.refused("etcd does not let user hamgr read and write below /hamgr-arbiter/")
         guarded.etcd.ctl("user", "grant-role", "hamgr", "arbiters")
         await office.voted()
         # Another password: the file counts as it is, without a restart.
         for password in ("another", "secret"):
             new_password(guarded, password)
-            await office.refused(f"etcd does not take user hamgr with the password in {guarded.password}")
+            await office.refused(f"etcd rejects user hamgr with the password in {guarded.password}")
             write_private(guarded.password, f"{password}\n")
             await office.voted()
 
@@ -200,7 +200,7 @@ def new_password(guarded: Guarded, password: str) -> None:
 def test_a_wrong_password_is_one_clear_error(guarded: Guarded) -> None:
     write_private(guarded.password, "guessed\n")
     config = guarded.config()
-    told = f"hamgr-arbiter: etcd does not take user hamgr with the password in {guarded.password}"
+    told = f"hamgr-arbiter: etcd rejects user hamgr with the password in {guarded.password}"
     for words, code in ((["check"], 2), (["list"], 2), (["run"], 1)):
         done = said(config, *words)
         assert (done.returncode, done.stderr.splitlines()) == (code, [told])
@@ -209,18 +209,24 @@ def test_a_wrong_password_is_one_clear_error(guarded: Guarded) -> None:
 @pytest.mark.parametrize(
     ("changes", "sentence"),
     [
-        ({"user": "visitor"}, "etcd lets user visitor not read and write below /hamgr-arbiter/: `etcdctl role"),
-        ({"user": "hamster"}, "etcd does not take user hamster with the password in"),
-        ({"user": "", "password_file": ""}, "etcd lets whoever our certificate names not read and write below"),
-        ({"ca": "OTHERS"}, "its certificate is not good for this address by OTHERS (unable to get local issuer"),
-        ({"certificate": "", "key": ""}, "it ended the TLS session: does it ask for a certificate"),
+        ({"user": "visitor"}, "etcd does not let user visitor read and write below /hamgr-arbiter/: run `etcdctl role"),
+        ({"user": "hamster"}, "etcd rejects user hamster with the password in"),
+        (
+            {"user": "", "password_file": ""},
+            "etcd does not let the user in the client certificate read and write below",
+        ),
+        (
+            {"ca": "OTHERS"},
+            "its certificate is not valid for this address, or is not signed by OTHERS (unable to get local issuer",
+        ),
+        ({"certificate": "", "key": ""}, "it ended the TLS session: check whether it needs a client certificate"),
         (
             {"certificate": "FOREIGN.pem", "key": "FOREIGN.key"},
-            "it ended the TLS session: does it ask for a certificate, of an authority that it knows?",
+            "it ended the TLS session: check whether it needs a client certificate from an authority that it trusts",
         ),
         (
             {"certificate": "", "key": "", "ca": ""},
-            "etcd does not answer (ENDPOINT: it ended the connection: does it speak TLS (etcd.ca)?)",
+            "etcd does not answer (ENDPOINT: it ended the connection: if it uses TLS, set etcd.ca)",
         ),
     ],
 )
@@ -245,6 +251,6 @@ async def test_an_etcd_without_users_and_without_tls_is_told_as_such(tmp_path: P
     with etcd(tmp_path / "open") as cluster:
         made = Guarded(tmp_path, cluster, guarded.ours)
         done = said(made.config(ca="", certificate="", key=""), "check")
-        assert "etcd has no users, and etcd.user is hamgr: take it out, or say `etcdctl auth enable`" in done.stderr
+        assert "etcd has no users, but etcd.user is hamgr: remove that key, or run `etcdctl auth enable`" in done.stderr
         done = said(made.config(), "check")
-        assert "there is no TLS with it: does it speak TLS at all, as etcd.ca says?" in done.stderr
+        assert "the TLS handshake failed: etcd.ca is set, so check that etcd uses TLS" in done.stderr

@@ -249,7 +249,7 @@ async def test_commands_look_into_etcd_and_let_a_new_record_vote(tmp_path: Path)
 
             assert "office: has not learned the epoch" in say("list").stdout
             assert say("init", "office").returncode == 0
-            assert "votes already" in say("init", "office").stderr
+            assert "already votes" in say("init", "office").stderr
             assert '"votes": true' in say("show", "office", "--json").stdout
             assert "hamgr join hamgr-join-" in say("enroll", "shop", "--address", "127.0.0.1").stdout
             assert "etcdctl snapshot" in say("backup", str(tmp_path / "backup")).stderr

@@ -103,7 +103,7 @@ async def test_a_book_that_was_changed_is_told_and_not_overwritten(server: EtcdC
         await first.load("office")
         await second.load("office")
         await first.save("office", BOOK)
-        with pytest.raises(StoreError, match="another arbiter process wrote"):
+        with pytest.raises(StoreError, match="another arbiter process changed"):
             await second.save("office", replace(BOOK, voted_for="a"))
         assert await second.news("office") == BOOK
         assert await second.news("office") is None

@@ -40,7 +40,7 @@ async def test_a_lost_host_is_restored_and_votes_again_once_a_majority_has_told_
     assert file.stat().st_mode & 0o777 == 0o600
     (tmp_path / "state").rename(tmp_path / "lost")
     assert await command(path, "restore", str(file)) == 0
-    assert "must never serve again" in capsys.readouterr().out
+    assert "never start an arbiter with the old store again" in capsys.readouterr().out
     async with hosting(path) as host:
         assert host._service.keeper.identity == store
         a, b = (Member(tmp_path, identity, life=2) for identity in identities)

@@ -80,7 +80,7 @@ async def test_strangers_write_one_line(tmp_path: Path, capsys: pytest.CaptureFi
                 with contextlib.suppress(OSError):
                     stranger((host, int(port)))
         over_tls((host, int(port)), b'{"do": "last"}\n')
-        await counted(path, "a request is `join` or `renew`")
+        await counted(path, "a request must be `join` or `renew`")
         lines = log.read_text().splitlines()[before:]
     assert len(lines) == 1, lines
     assert "joining: refused 1 time(s)" in lines[0]

@@ -144,7 +144,7 @@ def test_check_and_init_and_key_list_take_the_directory(tmp_path: Path) -> None:
     listed = hamgr("key", "list", f"{directory}/authkeys")
     assert listed.stdout.startswith(f"{directory}/authkeys: key 1 (hmac-sha256) seals")
     refused = hamgr("key", "new", f"{directory}/authkeys")
-    assert (refused.returncode, "change it by hand" in refused.stderr) == (1, True)
+    assert (refused.returncode, "Change it by hand" in refused.stderr) == (1, True)
     assert (tmp_path / "authkeys").read_text() == AUTHKEYS
 
 
