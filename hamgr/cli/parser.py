@@ -140,6 +140,10 @@ def _add_upkeep(command: _Commands) -> None:
 
 
 def _add_setup(command: _Commands) -> None:
+    units = command("install-units", "cli.units:install_units", "write the systemd units for this installation")
+    units.add_argument("--node", default="", help="start hamgrd with this node name (default: the host name)")
+    units.add_argument("--directory", type=Path, metavar="DIR", help="write them here (default: /etc/systemd/system)")
+    units.add_argument("--force", action="store_true", help="also replace a unit that was edited or masked")
     init = command("init", "cli.init:init", "mark the cluster as new, before hamgrd first starts", json=False)
     init.add_argument("--node", default="", help="this node's name (default: the host name)")
     text = "take a node's place after you moved its disk or restored a backup; run it before hamgrd starts"
