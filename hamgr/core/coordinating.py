@@ -22,7 +22,6 @@ from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.moves import Moves
 from hamgr.core.requests.pushing import Pushing
-from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
 from hamgr.core.votes.leases import Leases
 from hamgr.core.votes.support import Support
@@ -34,7 +33,6 @@ class Coordinating:
     _me: ThisNode
     _outbox: Outbox
     _agenda: Agenda
-    _election: Election
     _own_groups: OwnGroups
     _mesh: Mesh
     _leadership: Leadership
@@ -135,7 +133,7 @@ class Coordinating:
         names = ", ".join(name for name in self._me.spec.names if name in better)
         text = f"{self._me.name} gives up to be coordinator: {names} all hear each other, and it does not hear them all"
         self._outbox.tell(Kind.NODE_OUTSIDE, text, self._me.name)
-        self._resign(now)
+        self._leadership.resign(now, self._me.spec.timing.deadtime)
 
     def resign_if_stuck(self, now: float) -> None:
         """A node that can't stop a group is fenced, if that helps. If we are that node, another one must be coordinator
@@ -147,10 +145,6 @@ class Coordinating:
             text = f"{name} gives up to be coordinator: it can't stop {names}, and others must have it fenced"
             self._outbox.tell(Kind.WARNING, text, name)
             self._resigned_for |= costs
-            self._resign(now)
+            self._leadership.resign(now, self._me.spec.timing.deadtime)
         if self._resigned_for:
             self._resigned_for &= set(self._own_groups.stop_failed)
-
-    def _resign(self, now: float) -> None:
-        self._leadership.lose(now)
-        self._election.give_up(now + self._me.spec.timing.deadtime)

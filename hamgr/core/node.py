@@ -188,7 +188,7 @@ class Node:
         )  # fmt: skip
         moves = Moves(me, agenda, election, leadership, answers)
         handovers = Handovers(me, outbox, condition, leadership, answers, moves)
-        fences = FenceRequests(me, outbox, membership, support, doubles, fence_runs, answers)
+        fences = FenceRequests(me, outbox, membership, leadership, support, doubles, fence_runs, answers)
         maintenance = Maintenance(me, outbox, agenda, disk, election, membership, leadership, answers)
         arbiter_change = ArbiterChange(me, outbox, agenda, leadership, arbitration, support, answers)
         pushing = Pushing(me, outbox, agenda, disk, membership, leadership, staged, support, answers, maintenance)
@@ -201,7 +201,7 @@ class Node:
         # What it decides as coordinator, and what it tells.
         voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing.removes)
         self.coordinating = Coordinating(
-            me, outbox, agenda, election, own_groups, mesh, leadership, support, leases, self.following, replication,
+            me, outbox, agenda, own_groups, mesh, leadership, support, leases, self.following, replication,
             fence_runs, handovers, moves, arbiter_change, maintenance, pushing, voters,
         )  # fmt: skip
         self._report = StatusReport(

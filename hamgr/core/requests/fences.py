@@ -8,13 +8,14 @@ from hamgr.core.cluster import Mode
 from hamgr.core.effects import Kind
 from hamgr.core.events import OperatorAsked
 from hamgr.core.fence_runs import FenceRuns
-from hamgr.core.local.answers import Answers, Requester
+from hamgr.core.local.answers import REMEMBERED, Answers, Requester
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Forward
 from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.votes.doubles import Doubles
+from hamgr.core.votes.leadership import Leadership
 from hamgr.core.votes.support import Support
 
 
@@ -23,28 +24,57 @@ class FenceRequests:
     _me: ThisNode
     _outbox: Outbox
     _membership: Membership
+    _leadership: Leadership
     _support: Support
     _doubles: Doubles
     _fence_runs: FenceRuns
     _answers: Answers
 
+    def __post_init__(self) -> None:
+        self._resigned_for: list[Requester] = []
+
     def serve_fence(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         target = forward.node
-        if target == self._me.name:
-            how = "stop its hamgrd, and its groups move; then say it again"
-            self._answers.answer(requester, False, f"{target} is the coordinator and does not fence itself: {how}")
-            return
         if not self._support.authoritative():
             self._answers.answer(requester, False, "without a quorum nobody is fenced")
             return
         if self._me.spec.node(target).fence_levels == 0:
             self._answers.answer(requester, False, f"{target} has no fence device")
             return
-        peer = self._membership.peers[target]
         who = forward.operator or "an operator"
+        if target == self._me.name:
+            self._hand_over(now, coordinator, requester, who)
+            return
+        peer = self._membership.peers[target]
         plan = coordinator.fence_plans.want(now, target, peer.incarnation, f"{who} asked for it")
         coordinator.fence_plans.asked_for(now, plan, who)
         plan.awaited_by(requester)
+
+    def _hand_over(self, now: float, coordinator: Coordinator, requester: Requester, who: str) -> None:
+        """No node can confirm that it is off itself. So we resign without an answer, and the node at which the
+        operator asked takes the request to the next coordinator."""
+        me = self._me.name
+        if refusal := self._no_successor(coordinator, requester):
+            self._answers.answer(requester, False, f"{me} is the coordinator and can't fence itself, and {refusal}")
+            return
+        self._resigned_for = [*self._resigned_for[-REMEMBERED:], requester]
+        self._outbox.tell(Kind.WARNING, f"{me} resigns as coordinator: {who} asked to fence it", me)
+        self._leadership.resign(now, self._me.spec.timing.deadtime)
+
+    def _no_successor(self, coordinator: Coordinator, requester: Requester) -> str:
+        """Why no other node could lead and fence this one; "" if one could."""
+        if requester in self._resigned_for:
+            return "no other node became coordinator; look at `hamgr status`"
+        others = [
+            name
+            for name, member in coordinator.members.items()
+            if name != self._me.name and member.report is not None and not member.report.unfit
+        ]
+        if not others:
+            return "no other node is ready to do it"
+        if coordinator.alone or not self._support.enough(others):
+            return "the other nodes would have no quorum without it"
+        return ""
 
     def serve_confirm(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         """What the coordinator proposes may be done: a node be fenced, a group move."""

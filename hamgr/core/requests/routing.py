@@ -91,7 +91,7 @@ class Requests:
         answer, coordinator = self._answers.given(requester), self._leadership.coordinator
         if answer is None or coordinator is None:
             return False
-        done = isinstance(answer, ForwardReply) or forward.verb == Verb.FENCE.value
+        done = isinstance(answer, ForwardReply) or _may_have_fenced(self._me.name, forward)
         return done or answer == coordinator.epoch
 
     def asked(self, now: float, event: OperatorAsked) -> None:
@@ -168,7 +168,7 @@ class Requests:
             return True
         peer = self._membership.peers.get(open_.by)
         lives = peer is None or (peer.heard and peer.incarnation == open_.life)
-        return lives and open_.forward is not None and open_.forward.verb != Verb.FENCE.value
+        return lives and open_.forward is not None and not _may_have_fenced(open_.by, open_.forward)
 
     def _says_for_itself(self, now: float, event: OperatorAsked) -> bool:
         """Whom this node takes in is no matter of a coordinator by an operator's word, which writes nothing down."""
@@ -308,3 +308,8 @@ class Requests:
                 self._answers.reply(request, False, self._undecided())
         self._arbiter_change.pulse(now)
         self._pushing.pulse()
+
+
+def _may_have_fenced(coordinator: str, forward: Forward) -> bool:
+    """This coordinator may have begun a fencing for the request. None fences itself."""
+    return forward.verb == Verb.FENCE.value and forward.node != coordinator

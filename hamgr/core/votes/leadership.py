@@ -84,6 +84,11 @@ class Leadership:
         self._change(Cause.LOST)
         self._vacate(now)
 
+    def resign(self, now: float, pause: float) -> None:
+        """Let another node lead: we don't stand for `pause` seconds."""
+        self.lose(now)
+        self._election.give_up(now + pause)
+
     def vote(self, now: float, candidate: str, epoch: int) -> None:
         self._election.vote(candidate, epoch)
         if self.role is not Role.CANDIDATE and not self._election.following:
