@@ -54,7 +54,8 @@ def test_whom_the_disk_votes_for_fences_the_other_and_goes_on_or_takes_over(
             prober.wait_for_answer("a", 40)
             cluster.wait(lambda: cluster.status("a")["nodes"][1]["state"] == "online", 40, "a to trust b")
             cluster.separate("a", "b")
-            cluster.wait(lambda: not cluster.node("b").is_on(), 20, "b to be fenced")
+            cluster.wait(lambda: cluster.status("a")["nodes"][1]["state"] == "fenced", 20, "b to be fenced")
+            assert not cluster.node("b").is_on()
             assert by_the_arbiter(cluster, "a")
             why = cluster.node("a").exec(["hamgr", "--config", str(cluster.layout.config), "arbiter", "explain"])
             assert "a gets the vote of epoch" in why.stdout

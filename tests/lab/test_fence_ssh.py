@@ -107,7 +107,7 @@ def test_a_snapshot_that_runs_on_is_no_new_boot(machines: Lab, agent: Agent) -> 
     (machines.layout.disk(VICTIM) / "uptime").write_text("90000 0\n")
     with comes_back(machines):
         done = agent("off", proof_time="10", power_timeout="2")
-    assert (done.returncode, "still lives after 2 s" in done.stderr) == (1, True), done.stdout
+    assert (done.returncode, "still lives after 2 s" in done.stderr) == (1, True), done.stdout + done.stderr
 
 
 def test_a_power_off_that_hangs_half_way_ends_in_a_reset(machines: Lab, agent: Agent) -> None:

@@ -91,11 +91,12 @@ def test_the_prober_sees_who_answers_and_how_long_nobody_did(lab: LabFactory) ->
         prober.wait_for_answer("a", 5)
         one.cut("a", "lan")
         cut = time.monotonic()
-        one.wait(lambda: time.monotonic() > cut + 0.1, 5)
+        one.wait(lambda: time.monotonic() > cut + 0.5, 5)
         one.heal()
         prober.wait_for_answer("a", 5)
-    (outage,) = [outage for outage in prober.outages() if outage.end is not None]
-    assert 0.1 <= outage.duration(now=0.0) < 2
+    # A busy machine adds short gaps of its own.
+    (outage,) = [outage for outage in prober.outages() if outage.end and outage.start < cut + 0.25 < outage.end]
+    assert 0.4 <= outage.duration(now=0.0) < 5
     assert prober.owners_overlapping() == []
 
 

@@ -21,7 +21,9 @@ def test_two_of_three_nodes_lose_each_other_and_one_is_fenced_once_and_stays_out
     stays, goes = (name for name in "abc" if name != leader)  # a runs the group; b has the higher rank
     with watched(cluster) as prober:
         cluster.separate(stays, goes)
-        cluster.wait(lambda: not cluster.node(goes).is_on(), 20, f"{goes} to be fenced")
+        # A machine that gets its power back before the agent has read *off* is switched off again.
+        cluster.wait(lambda: "fence-confirmed" in kinds(cluster, leader), 20, f"{goes} to be fenced")
+        assert not cluster.node(goes).is_on()
         assert cluster.node(stays).is_on()
         cluster.node(goes).power_on()
         cluster.wait(lambda: kinds(cluster, leader).count("node-outside") == 2, 30, f"{goes} to be back, and outside")
