@@ -131,7 +131,7 @@ class Coordinating:
             return
         self._mesh.yield_to(better)
         names = ", ".join(name for name in self._me.spec.names if name in better)
-        text = f"{self._me.name} gives up to be coordinator: {names} all hear each other, and it does not hear them all"
+        text = f"{self._me.name} resigns as coordinator: {names} all hear each other, and it does not hear them all"
         self._outbox.tell(Kind.NODE_OUTSIDE, text, self._me.name)
         self._leadership.resign(now, self._me.spec.timing.deadtime)
 
@@ -142,7 +142,7 @@ class Coordinating:
         costs = set(coordinator.stuck.costs(name) if coordinator is not None and self._support.authority() else ())
         if costs - self._resigned_for:
             names = ", ".join(sorted(costs))
-            text = f"{name} gives up to be coordinator: it can't stop {names}, and others must have it fenced"
+            text = f"{name} resigns as coordinator: it can't stop {names}, so another node must fence it"
             self._outbox.tell(Kind.WARNING, text, name)
             self._resigned_for |= costs
             self._leadership.resign(now, self._me.spec.timing.deadtime)

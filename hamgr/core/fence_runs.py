@@ -46,7 +46,9 @@ class FenceRuns:
             until, why = coordinator.fence_limit.held_back(now, plan.node)
             if why and not plan.operator:
                 coordinator.fence_plans.hold_back(plan, until, why)
-                text = f"{plan.node} is not fenced again by itself: {why}; find out why, then: hamgr fence {plan.node}"
+                text = (
+                    f"{plan.node} is not fenced again automatically: {why}; find out why, then: hamgr fence {plan.node}"
+                )
                 self._outbox.tell(Kind.FENCE_LIMITED, text, plan.node)
                 continue
             self._next_fence += 1

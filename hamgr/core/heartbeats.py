@@ -60,7 +60,7 @@ class Heartbeats:
             self._mesh.look_again()
         if (before is None or before.config != beat.config) and runs_another(self._me.config, beat.config):
             text = (
-                f"{peer.name} runs another configuration file than {self._me.name}: what they do may not fit together"
+                f"{peer.name} runs another configuration file than {self._me.name}: they may act on different settings"
             )
             self._outbox.tell(Kind.WARNING, text, peer.name, own=self._me.config, other=beat.config)
         election = self._election
@@ -82,8 +82,7 @@ class Heartbeats:
         self._outbox.tell(
             Kind.WARNING,
             f"{other} claims to be coordinator of epoch {epoch} as well as {self._me.name}:"
-            " a record of votes was lost or"
-            " put back; a new epoch is voted",
+            " a record of votes was lost or restored from a backup; a new election follows",
             other,
         )
         self._leadership.later_epoch(self._outbox.now, epoch + 1)
@@ -113,12 +112,12 @@ class Heartbeats:
                 self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
                 self._agenda.beat_soon()
             case Change.RESTARTED:
-                self._outbox.tell(Kind.NODE_UP, f"{name} has started anew, its earlier life is over", name)
+                self._outbox.tell(Kind.NODE_UP, f"{name} has restarted", name)
                 self._life_is_over(now, name)
             case Change.SUSPECTED:
                 why = f"nothing heard for {silent_ms} ms"
                 if changed.cut_off:
-                    why = f"no own link leads to it: {'; '.join(self._membership.own_down.values())}"
+                    why = f"every link from here to it is down: {'; '.join(self._membership.own_down.values())}"
                 self._outbox.tell(Kind.NODE_SUSPECTED, f"{name} is suspected: {why}", name, silent_ms=silent_ms)
             case Change.TRUSTED:
                 self._outbox.tell(Kind.NODE_UP, f"{name} is heard again", name)

@@ -115,7 +115,7 @@ class Leaving:
         incarnation = peer.incarnation
         self._outbox.send(peer.name, FarewellAck())
         self._membership.left(peer.name, untold)
-        but = f", but for {', '.join(untold)}, of which it can't tell" if untold else ""
+        but = f", except perhaps {', '.join(untold)} (state unknown)" if untold else ""
         self._outbox.tell(Kind.NODE_LEFT, f"{peer.name} has left cleanly: nothing runs there{but}", peer.name)
         if self._leadership.coordinator is not None:
             self._leadership.coordinator.view.farewell(peer.name, incarnation, untold)

@@ -234,7 +234,8 @@ class Node:
             before.restore()
             fault = Fault(request, error)
             self.requests.refuse_with(
-                f"it led to a fault of hamgr, and nothing of it was done; please report it, with the log of {self.name}"
+                "the request caused an internal error in hamgr and changed nothing; please report it,"
+                f" with the log of {self.name}"
             )
         effects = self._step(now, event)
         self.requests.refuse_with("")

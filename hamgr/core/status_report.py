@@ -261,8 +261,8 @@ class StatusReport:
             lost = frozenset(peer.name for peer in self._membership.peers.values() if not peer.heard)
             if lost and not self._leases.quorate(now) and not self._override.refusal(now, lost):
                 found.append(
-                    f"or for a human: if {', '.join(sorted(lost))} {'is' if len(lost) == 1 else 'are'} off,"
-                    " seen with your own eyes: hamgr quorum override"
+                    f"or for a human: if {', '.join(sorted(lost))} {'is' if len(lost) == 1 else 'are'}"
+                    " off, and you have checked that: hamgr quorum override"
                 )
             if self._voting.needed() > self._support.electorate.majority:
                 (peer,) = self._membership.peers
@@ -292,9 +292,7 @@ class StatusReport:
             found.append(f"the state directory can't be written: {self._disk.failure}")
         found += self._warnings_of_votes()
         if self._condition.hindrance:
-            found.append(
-                f"{self._me.name} has less health, so that groups keep away from it: {self._condition.hindrance}"
-            )
+            found.append(f"{self._me.name} has a lower health score, so groups avoid it: {self._condition.hindrance}")
         own_down = self._membership.own_down
         for peer in self._membership.peers.values():
             if peer.heartbeat is not None and runs_another(self._me.config, peer.heartbeat.config):
@@ -320,9 +318,8 @@ class StatusReport:
             found.append(f"the arbiter's vote does not count: {self._arbitration.detail}")
         elif self._me.spec.arbiter and self._arbitration.answer is not None and not self._arbitration.answer.voter:
             found.append(
-                "the arbiter has a new record of this cluster, or an old one,"
-                " and does not vote before enough nodes have"
-                " told it what they know: those that it does not hear must be no quorum with its vote"
+                "the arbiter's record of this cluster is new or restored, so it does not vote yet:"
+                " more nodes must connect to it first"
             )
         voters = self._support.electorates
         if without := sorted(self._me.spec.voters - voters.voters):

@@ -116,7 +116,7 @@ def test_with_a_broken_script_from_the_first_start_on_all_else_runs_and_moves(la
     cluster.wait(runs(cluster, web="a"), 20, "web to run on a")
     cluster.wait(lambda: owner(cluster)[1] == "stop-failed", 20, "the worker to be in doubt")
     status = hamgr(cluster, "a", "status").stdout
-    assert "hamgr started nothing of it there since the boot" in status
+    assert "hamgr has not started it there since the boot" in status
     cluster.node("a").kill_daemon(signal.SIGTERM)
     cluster.wait(lambda: owner(cluster, "web") == ("b", "started"), 20, "web to run on b after a clean end of a")
     assert "node-left" in kinds(cluster, "b")

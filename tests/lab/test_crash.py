@@ -39,7 +39,7 @@ def busy() -> Iterator[None]:
 
 def lives(cluster: Lab) -> int:
     """How often b has seen a new life of a's daemon take the last one's place."""
-    return sum("a has started anew" in event.text for event in cluster.events("b"))
+    return sum("a has restarted" in event.text for event in cluster.events("b"))
 
 
 def test_a_daemon_that_crashes_keeps_its_machine_and_its_groups(lab: Callable[..., Lab], busy: None) -> None:

@@ -56,7 +56,7 @@ def test_a_node_that_was_away_gets_its_share_again_when_somebody_asks_on_any_nod
 
     told = {hamgr(node, "explain", "g1").stdout for node in "abc"}
     assert len(told) == 1, "every node says what the coordinator says"
-    assert told.pop().startswith("g1  started on b\n  b: it is there, and stays\n")
+    assert told.pop().startswith("g1  started on b\n  b: it already runs there\n")
 
 
 def members(cluster: Lab) -> list[str]:

@@ -55,6 +55,8 @@ UsePAM no
 PermitRootLogin yes
 PasswordAuthentication no
 ForceCommand @LAB@/guard
+# The login shell must not run the ~/.bashrc of this computer, which may be slow, or be cut off half way.
+SetEnv HOME=@HERE@
 """
 
 BOOT = """

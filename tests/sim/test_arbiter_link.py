@@ -82,7 +82,7 @@ def test_when_arbiter_and_peer_are_lost_together_the_survivor_stops_or_freezes_a
     assert not found.quorate
     assert found.waits == (
         "no coordinator: 1 of 2 nodes heard, the arbiter does not answer; 2 votes of 3 are needed",
-        "or for a human: if b is off, seen with your own eyes: hamgr quorum override",
+        "or for a human: if b is off, and you have checked that: hamgr quorum override",
     )
     first = render(found).splitlines()[0]
     stopped = "group web is stopped; " if policy is QuorumLoss.STOP else ""

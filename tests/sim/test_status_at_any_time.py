@@ -24,4 +24,4 @@ def test_a_coordinator_that_lost_members_and_its_quorum_explains_its_groups(name
 
     monkeypatch.setattr(Node, "step", step_and_ask)
     assert play(read(SCENARIOS / name)).failure == ""
-    assert "not c: c is not in the view" in explained
+    assert "not c: c is not online" in explained

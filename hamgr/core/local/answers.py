@@ -83,7 +83,7 @@ class Answers:
 
     def unwritten(self, answer: Reply | Send, reason: str) -> None:
         """An answer stood behind a record that can't be written, and was not given."""
-        text = f"it could not be written down: the state directory of {self._me.name} can't be written ({reason})"
+        text = f"the change was not saved: the state directory of {self._me.name} can't be written ({reason})"
         if isinstance(answer, Reply):
             self._outbox.emit(Reply(answer.request, False, text))
         elif isinstance(answer.body, ForwardReply):

@@ -329,7 +329,7 @@ class OwnGroups:
         elif state is GroupState.STOP_FAILED:
             text = f"{name} can't be stopped on {self.me}: {group.detail}"
             if not group.begun:
-                text += f"; hamgr started nothing of it there since the boot, so {self.me} need not be fenced"
+                text += f"; hamgr has not started it there since the boot, so {self.me} need not be fenced"
             self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
             if group.begun:
                 self._remember(now, group, f"it can't be stopped: {group.detail}")
@@ -346,7 +346,7 @@ class OwnGroups:
             group.detail = reason
             self.changed = True
             what = "stopped" if group.busy is Busy.STOP else "looked at"
-            text = f"{name} can't be {what} on {self.me} yet, and stays as it is: {reason}; it is tried until it can"
+            text = f"{name} can't be {what} on {self.me} yet, and stays as it is: {reason}; hamgr keeps trying"
             self._outbox.tell(Kind.WARNING, text, self.me, name)
 
     def _failed(self, now: float, name: str, group: LocalGroup) -> None:
@@ -359,7 +359,7 @@ class OwnGroups:
             return
         self._remember(now, group, group.detail)
         if group.instruction is Instruction.KEEP:
-            text += "; it is stopped until the takeover rule lets it be started"
+            text += "; it stays stopped until the takeover rule allows a start"
         elif group.restarts < group.spec.restarts:
             group.restarts += 1
             text += f"; restarting it here ({group.restarts} of {group.spec.restarts})"
@@ -428,7 +428,7 @@ class OwnGroups:
             return
         for name, group in self.groups.items():
             if now >= group.stop_by:
-                self.reported(now, name, GroupState.STOP_FAILED, "the stop did not come to an end")
+                self.reported(now, name, GroupState.STOP_FAILED, "the stop did not finish")
             if now >= group.look_at:
                 group.look_at = float("inf")
                 if group.busy is Busy.IDLE:

@@ -90,9 +90,9 @@ class ConnectedSet:
             # Who comes to a connected set waits; its members don't wait for him.
             others = self._chosen if name in self._chosen else self.inside | coming
             if why := self._deaf(mesh, name, others):
-                self.waiting[name] = f"{why}; it is waited for {left}"
+                self.waiting[name] = f"{why}; hamgr waits {left}"
         self.held = {
-            name: f"{' and '.join(hearing)} hears it, which {self._me} does not; that is looked at {left}"
+            name: f"{' and '.join(hearing)} can hear it, but {self._me} can't; hamgr waits {left}"
             for name, hearing in mesh.unheard.items()
         }
 
@@ -140,6 +140,6 @@ class ConnectedSet:
             return
         self._chosen = self.inside = max(fit, key=merit)
         self.outside = {
-            name: self._deaf(mesh, name, self.inside) or f"{name} has only begun to be heard by everybody again"
+            name: self._deaf(mesh, name, self.inside) or f"the links of {name} have only just come back"
             for name in sorted(present - self.inside)
         }

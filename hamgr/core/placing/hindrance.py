@@ -36,9 +36,9 @@ def hindrance(
     matter.
     """
     if group.nodes and node not in group.nodes:
-        return f"{node} is none of its nodes"
+        return f"{node} is not one of its nodes"
     if candidate is None:
-        return f"{node} is not in the view"
+        return f"{node} is not online"
     if candidate.idle:
         return candidate.idle
     if elsewhere := [leader for leader in group.together_with if targets.get(leader, node) != node]:

@@ -114,7 +114,7 @@ class Approvals:
         return member is not None and member.report is not None and member.report.standby
 
     def _question(self, group: GroupSpec, last: str, target: str) -> str:
-        why = "is not in the view" if last not in self._members else "can't run it now"
+        why = "is not online" if last not in self._members else "can't run it now"
         command = f"hamgr confirm {group.name}"
         if group.mode is Mode.MANUAL:
             command = f"hamgr takeover {group.name} --node {target}"

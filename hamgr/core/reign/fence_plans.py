@@ -94,13 +94,14 @@ class Plan:
             return f"fencing at level {self.level + 1} is under way{tried}"
         if self.state is PlanState.ASKED:
             return (
-                f"nobody has said yet that it shall be fenced: hamgr fence {self.node},"
+                f"nobody has approved its fencing yet: hamgr fence {self.node},"
                 f" or if you have made sure that it is off: hamgr fence ack {self.node}"
             )
         if self.state is PlanState.LIMITED:
             return (
-                f"{self.limit}: no more before {max(0.0, self.due - now):.0f} s; hamgr fence {self.node} does it now,"
-                f" or if you have made sure that it is off: hamgr fence ack {self.node}"
+                f"{self.limit}: next automatic try in {max(0.0, self.due - now):.0f} s;"
+                f" hamgr fence {self.node} does it now, or if you have made sure that it is off:"
+                f" hamgr fence ack {self.node}"
             )
         if self.state is PlanState.RETRY:
             return (
@@ -126,8 +127,8 @@ def too_slow(spec: ClusterSpec, me: str, node: str, took: float) -> str:
     if not 0 < lead <= took:
         return ""
     return (
-        f"it took {took:.1f} s to fence {node}, which waits {lead:g} s before it shoots: had it lived, both could have"
-        " gone; make fence_delay longer than that, or add an arbiter"
+        f"it took {took:.1f} s to fence {node}, which waits {lead:g} s before it fences back;"
+        " in a network split both nodes could lose power; set a longer fence_delay, or add an arbiter"
     )
 
 
@@ -176,7 +177,7 @@ class FencePlans:
                 f" `hamgr confirm {node}` does it at once, `hamgr maintenance on` prevents it"
             )
         command = f"hamgr confirm {node}" if self._spec.mode is Mode.ASK else f"hamgr fence {node}"
-        return f"{plan.reason}; it is fenced when somebody says `{command}`"
+        return f"{plan.reason}; to fence it, run `{command}`"
 
     def forget(self, node: str) -> None:
         """The node needs no fencing anymore; one that is under way runs on and is waited for."""

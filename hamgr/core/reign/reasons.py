@@ -17,7 +17,7 @@ def why(coordinator: Coordinator, group: GroupSpec) -> tuple[str, ...]:
         return coordinator.orders.waits.get(group.name, ())
     # Without a quorum nothing is decided, so the last decision may name members that are lost by now.
     if target not in coordinator.members:
-        return (f"it was to run on {target}, which is not in the view now",)
+        return (f"it should run on {target}, which is not online now",)
     others = [node for node in candidates_of(coordinator.spec, group) if node != target]
     hindered = {
         node: coordinator.allocation.placing.hindrance(group, node)
@@ -45,10 +45,10 @@ def _for(coordinator: Coordinator, group: GroupSpec, target: str, able: list[str
     if coordinator.view.owner(group.name) == target and (
         _stays(group) or group.name in coordinator.allocation.failback_closed
     ):
-        return "it is there, and stays"
+        return "it already runs there"
     if group.placement is Placement.SPREAD:
         return "it has the least to do"
-    return "it is the first of its nodes that can"
+    return "it comes first among the nodes that can run the group"
 
 
 def _against(coordinator: Coordinator, group: GroupSpec, target: str, node: str, health: dict[str, int]) -> str:
@@ -66,7 +66,7 @@ def _against(coordinator: Coordinator, group: GroupSpec, target: str, node: str,
         return f"it has more to do than {target} had, or was named later"
     if order.index(node) > order.index(target):
         return f"{target} is named before it"
-    return "it does not go back there by itself now"
+    return "automatic failback does not apply now"
 
 
 def _stays(group: GroupSpec) -> bool:

@@ -58,7 +58,7 @@ class Rebalancing:
             if group.name not in scope and wanted and is_movable(group) and not scope:
                 yield f"{group.name} stays: an operator wants it on {wanted} (hamgr rebalance {group.name})"
             elif group.name in scope and group.together_with:
-                yield f"{group.name} goes where {' and '.join(group.together_with)} goes: name that"
+                yield f"{group.name} goes where {' and '.join(group.together_with)} goes: name that group"
             elif group.name in scope and not is_movable(group):
                 yield f"{group.name} stays: its placement is not spread (hamgr takeover {group.name} --node NODE)"
 
@@ -85,12 +85,12 @@ class Rebalancing:
     def move(self, scope: Collection[str], group: str, node: str) -> tuple[bool, str]:
         """Begin with the next move, which must be that of this group to this node ("": whatever it is)."""
         if busy := self.hindrance():
-            return False, f"nothing is moved while other things are: {busy}"
+            return False, f"the cluster is still busy: {busy}"
         found = next(self.moves(scope), None)
         if found is None:
             return (not group), "there is nothing to move"
         if group and (found.group, found.target) != (group, node):
-            return False, f"meanwhile another move comes first ({found}): look again"
+            return False, f"the plan has changed, and another move comes first ({found}): run the command again"
         self._draft.unpin({found.group})
         self._allocation.move(found.group, found.target)
         self._outbox.tell(Kind.REBALANCE, f"rebalancing: {found}", found.target, found.group)

@@ -16,7 +16,7 @@ from hamgr.core.reign.allocation import Allocation
 from hamgr.core.reign.fence_limit import FenceLimit
 from hamgr.core.reign.view import View
 
-UNTOUCHED = "hamgr started nothing of it there since the boot, and can't tell whether it runs"
+UNTOUCHED = "hamgr has not started it there since the boot, and can't tell whether it runs"
 
 
 @dataclass(eq=False, repr=False)
@@ -56,7 +56,7 @@ class Stuck:
 
     def _why_kept(self, now: float, node: str, report: GroupReport) -> str:
         name = report.group
-        mend = f"mend it on {node}, then: hamgr cleanup {name} --node {node}"
+        mend = f"fix it on {node}, then: hamgr cleanup {name} --node {node}"
         if report.untouched:
             return f"{UNTOUCHED}; {node} is not fenced for it ({report.detail}); {mend}"
         failed = f"it can't be stopped ({report.detail})"

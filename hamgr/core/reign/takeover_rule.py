@@ -108,7 +108,7 @@ def takeover_verdict(group: str, others: Iterable[PeerFacts], now: float) -> Ver
 
 
 def waits_for_one(node: str) -> str:
-    return f"waits until one machine alone speaks as {node}: switch the copy off"
+    return f"waits until only one machine speaks as {node}: switch the copy off"
 
 
 def _awaited(group: str, facts: PeerFacts, now: float) -> str:
@@ -120,8 +120,9 @@ def _awaited(group: str, facts: PeerFacts, now: float) -> str:
         return f"waits for {facts.node}, which is heard, to join and to report"
     if facts.untold and facts.standing is Standing.LEFT:
         return (
-            f"waits for {facts.node} to be back, or off: when it left, it could not tell whether {group} runs there"
-            f" (look, and see that it stays off; then: hamgr fence ack {facts.node})"
+            f"waits for {facts.node} to be back, or off: when it left,"
+            f" it could not tell whether {group} runs there (make sure that it is off and stays off; then:"
+            f" hamgr fence ack {facts.node})"
         )
     watchdog = ""
     if facts.watchdog_safe_at is not None:

@@ -15,7 +15,9 @@ from hamgr.core.cluster_state import Stamp, Standing
 from hamgr.core.peers.membership import Peer
 from hamgr.core.reign.draft import Draft
 
-DOUBT = "its watchdog does not count: when it was last heard, a maintenance was on its disk, or none was armed"
+DOUBT = (
+    "its watchdog does not count: when the node was last heard, it was in maintenance, or its watchdog was not armed"
+)
 
 
 class Watchdogs:

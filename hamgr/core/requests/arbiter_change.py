@@ -57,7 +57,7 @@ class ArbiterChange:
         elif not self._arbitration.connected or said is None:
             refusal = f"the arbiter does not answer {self._me.name}, the coordinator: {self._arbitration.detail}"
         elif not said.store:
-            refusal = "the arbiter does not say who it is: it is too old"
+            refusal = "the arbiter reports no identity: upgrade it"
         elif said.store != store:
             refusal = f"{store or 'none'} was asked for, and the arbiter that answers {self._me.name} is {said.store}"
         elif coordinator.draft.state.arbiter == store and not coordinator.draft.state.next_arbiter:

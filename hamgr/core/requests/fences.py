@@ -81,7 +81,7 @@ class FenceRequests:
         everything = not forward.node and not forward.group
         if everything and forward.epoch != coordinator.epoch:
             # It was meant for what another coordinator had asked: nobody has read our questions yet.
-            text = f"meanwhile {self._me.name} decides: look at what it asks (`hamgr status`), and say it again"
+            text = f"{self._me.name} has become coordinator: read its questions in `hamgr status`, then confirm again"
             self._answers.answer(requester, False, text)
             return
         plans = [plan for plan in coordinator.fence_plans.open_questions() if everything or plan.node == forward.node]
@@ -90,7 +90,7 @@ class FenceRequests:
         by_hand = [plan.node for plan in plans if self._me.spec.mode is Mode.MANUAL]
         by_hand += [group for group in moves if self._me.spec.group(group).mode is Mode.MANUAL]
         if by_hand:
-            text = f"{', '.join(by_hand)}: mode is manual: say `hamgr fence NODE`, `hamgr takeover GROUP --node NODE`"
+            text = f"{', '.join(by_hand)}: mode is manual: run `hamgr fence NODE`, `hamgr takeover GROUP --node NODE`"
             self._answers.answer(requester, False, text)
             return
         if not plans and not moves:
@@ -101,8 +101,8 @@ class FenceRequests:
         for plan in plans:
             coordinator.fence_plans.confirmed(now, plan, who)
         coordinator.draft.pin(moves)
-        told = [f"{plan.node} is to be fenced" for plan in plans]
-        told += [f"{group} is to run on {to}" for group, to in moves.items()]
+        told = [f"{plan.node} will be fenced" for plan in plans]
+        told += [f"{group} will run on {to}" for group, to in moves.items()]
         self._outbox.tell(Kind.TAKEOVER_CONFIRMED, f"{who} confirmed: {'; '.join(told)}", operator=forward.operator)
         self._answers.answer(requester, True, "; ".join(told))
 

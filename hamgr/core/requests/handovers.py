@@ -51,7 +51,7 @@ class Handovers:
         wanted = forward.verb == Verb.STANDBY.value
         member = coordinator.members.get(target)
         if member is None:
-            self._answers.answer(requester, False, f"{target} is not a member of the view now")
+            self._answers.answer(requester, False, f"{target} is not online now")
             return
         if wanted and forward.group not in ("", "all"):
             self._give_up(answer_by(now, forward), coordinator, requester, target, forward.group)
@@ -59,7 +59,7 @@ class Handovers:
         stops = stopped_by_standby(coordinator, target) if wanted else {}
         if stops and not forward.force:
             forced = f"hamgr standby {target} --force"
-            text = f"no other node could run {in_words(stops)}. To stop what runs all the same: {forced}"
+            text = f"no other node could run {in_words(stops)}. To stop the groups anyway: {forced}"
             self._answers.answer(requester, False, text)
             return
         command = Forward(forward.request, forward.verb, target, "", forward.operator)
@@ -68,7 +68,7 @@ class Handovers:
             asked.requests.append(requester)
             return
         if asked is not None:
-            self._end(target, False, f"`hamgr {forward.verb} {target}` was said meanwhile")
+            self._end(target, False, f"somebody ran `hamgr {forward.verb} {target}` meanwhile")
         runs = [group.name for group in self._me.spec.groups if group.enabled and member.may_run(group.name)]
         leaves = tuple(
             name for name in runs if wanted and name not in stops and not coordinator.draft.state.maintenance
@@ -128,7 +128,7 @@ class Handovers:
             self._answers.answer(requester, False, "in maintenance nothing is moved: hamgr maintenance off")
             return
         if member is None:
-            self._answers.answer(requester, False, f"{target} is not a member of the view now")
+            self._answers.answer(requester, False, f"{target} is not online now")
             return
         if why := coordinator.view.resting(target):
             self._answers.answer(requester, False, f"{target} can't run groups now: {why}")
@@ -146,7 +146,9 @@ class Handovers:
         tied = [group for group in groups if group.together_with and forward.group == group.name]
         if tied:
             leaders = " and ".join(tied[0].together_with)
-            self._answers.answer(requester, False, f"{forward.group} runs where {leaders} runs: take that over")
+            self._answers.answer(
+                requester, False, f"{forward.group} runs where {leaders} runs: move that group instead"
+            )
             return
         wanted = [group.name for group in groups if not group.together_with]
         kept = kept_from(coordinator, target, wanted)

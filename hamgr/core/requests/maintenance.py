@@ -51,7 +51,7 @@ class Maintenance:
         lost = coordinator.evidence.lost()
         if lost and not wanted:
             names = ", ".join(lost)
-            text = f"{names} would be fenced: start hamgrd there first, or say `hamgr fence ack` if it is off"
+            text = f"{names} would be fenced: start hamgrd there first, or run `hamgr fence ack` if it is off"
             self._answers.answer(requester, False, text)
             return
         if coordinator.draft.state.proposed.version:
@@ -64,7 +64,7 @@ class Maintenance:
             self._outbox.tell(Kind.MAINTENANCE, f"maintenance {what} ({who})", operator=forward.operator)
         coordinator.draft.amend(maintenance=wanted)
         if self._wish is None or self._wish.wanted is not wanted:
-            self._overtaken(f"meanwhile somebody said `hamgr maintenance {'on' if wanted else 'off'}`")
+            self._overtaken(f"meanwhile somebody ran `hamgr maintenance {'on' if wanted else 'off'}`")
             self._wish = _Wish(wanted, now + PATIENCE, [])
         self._wish.until = now + PATIENCE
         self._wish.requesters.append(requester)

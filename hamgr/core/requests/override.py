@@ -85,7 +85,7 @@ class Override:
         heard = {self._me.name, *self._membership.alive()}
         lost = [name for name in self._me.spec.names if name not in heard]
         if self._me.spec.two_node:
-            return "each of two nodes without an arbiter is a quorum alone: say `hamgr fence ack` of the other one"
+            return "two nodes without an arbiter need no override: if the other node is off, run `hamgr fence ack NODE`"
         if self._leases.quorate(now) and not self._election.lent:
             return f"there is a quorum: {self._election.following} is coordinator of epoch {self._election.epoch}"
         if self._election.lent and self._support.authoritative():
@@ -95,22 +95,21 @@ class Override:
         if self._catchup.outdated(self._disk.state.config):
             return f"{self._me.name} missed the configuration that the cluster runs, and may not know all of its nodes"
         if self._disk.state.maintenance:
-            return "a maintenance is on, in which nothing is started anyway; it can't be ended without a quorum"
+            return "a maintenance is on, so nothing would start; only a quorum can end it"
         if self._me.spec.node(self._me.name).watchdog_timeout is not None:
             return (
-                f"{self._me.name} has a watchdog, by which the others count on it to end without a quorum: bring the"
-                " others or the arbiter back"
+                f"{self._me.name} has a watchdog,"
+                " and the others rely on it to reset the node without a quorum: bring the others or the arbiter back"
             )
         if not self._known:
             return (
-                f"no quorum knows this life of {self._me.name}'s daemon as a member,"
-                " so the others might count it as off"
-                " and start its groups: bring one of them or the arbiter back"
+                f"no quorum has admitted {self._me.name} since its daemon started,"
+                " so the others might count it as off and start its groups: bring one of them or the arbiter back"
             )
         if wrong := sorted(named & heard):
             return f"{', '.join(wrong)} is heard: it is not off"
         if missing := [name for name in lost if name not in named]:
-            return f"{', '.join(missing)} is not heard, and was not said to be off"
+            return f"{', '.join(missing)} is not heard, and you did not confirm that it is off"
         return ""
 
     # -- the operator's word ------------------------------------------------------------------------------------
@@ -135,7 +134,7 @@ class Override:
             self._doubles.acknowledge(name)
             self._fence_runs.acknowledge(name, event.operator)
         self._voting.stand_alone(now)
-        return True, f"{self._me.name} goes on without a quorum, until there is one; `hamgr status` reminds of it"
+        return True, f"{self._me.name} goes on without a quorum, until there is one; `hamgr status` shows this"
 
     def settle(self, now: float) -> None:
         """Whoever is back has a vote of his own; with a quorum of such votes, or another coordinator, it is over."""
@@ -152,7 +151,7 @@ class Override:
         elif not self._support.electorates.is_quorum(heard | arbiter | self._election.lent):
             why = "nodes are back that have to learn the epoch"
         elif self._election.lent <= heard | arbiter:
-            why = "all whose votes were lent are heard again"
+            why = "all missing voters are heard again"
         else:
             self._election.give_back(heard | arbiter)
         if why:
@@ -160,7 +159,7 @@ class Override:
             self._doubles.take_back(self._named)
             self._election.give_back(self._election.lent)
             self._named = frozenset()
-            text = f"the decision of {self._election.lender} in place of a quorum ends: {why}"
+            text = f"the quorum override of {self._election.lender} ends: {why}"
             self._outbox.tell(Kind.QUORUM_OVERRIDE, text, self._me.name)
             if epochs:
                 self._leadership.later_epoch(now, self._election.epoch + 1)

@@ -99,14 +99,14 @@ class Pushing:
         elif active:
             found.append(f"configuration {state.config.version}: waits for {', '.join(active)} to be stopped here")
         elif behind:
-            found.append(f"configuration {state.config.version}: waits for {', '.join(behind)} to start anew with it")
+            found.append(f"configuration {state.config.version}: waits for {', '.join(behind)} to restart with it")
         absent = [peer.name for peer in self._membership.peers.values() if not peer.heard]
         if absent and self._leadership.coordinator is not None:
             absent = self._leadership.coordinator.evidence.lost()
         if absent:
             found.append(
-                f"the end of a push: waits for hamgrd on {', '.join(absent)} (look into its log there, start it);"
-                " or, to go on without: hamgr maintenance off"
+                f"the end of a push: waits for hamgrd on {', '.join(absent)} (read its log there,"
+                " and start it); to go on without it: hamgr maintenance off"
             )
         return found
 
@@ -116,12 +116,13 @@ class Pushing:
         what = f"a push of configuration {proposed.version}: waits until it is stored and committed"
         if proposed.removed in self._support.electorates.voters:
             what = (
-                f"a push of configuration {proposed.version}: waits for {proposed.removed} to be taken out of the"
-                " voters, which takes a quorum of those who stay"
+                f"a push of configuration {proposed.version}:"
+                f" waits for {proposed.removed} to be taken out of the voters,"
+                " which needs a quorum of the remaining voters"
             )
         what += "; hamgr config withdraw takes it back"
         if coordinator is not None and self._carried[0] == coordinator.epoch:
-            what += f", as happens by itself in {max(0.0, self._carried[1] - self._outbox.now):.0f} s"
+            what += f"; hamgr does that itself in {max(0.0, self._carried[1] - self._outbox.now):.0f} s"
         return what
 
     # -- the coordinator ----------------------------------------------------------------------------------------
@@ -131,18 +132,18 @@ class Pushing:
         added, removed = ("", forward.node) if known else (forward.node, "")
         refusal = ""
         if coordinator.draft.state.proposed.digest == forward.config != "":
-            refusal = "its coordinator was lost, and it is carried on: look at `hamgr status`"
+            refusal = "the push lost its coordinator, and the next one continues it: look at `hamgr status`"
         elif self._push is not None or coordinator.draft.state.proposed.version:
             refusal = "another configuration is being pushed"
         elif coordinator.draft.state.pushing:
-            refusal = "the last push has not come to its end: look at `hamgr status`"
+            refusal = "the last push has not finished: look at `hamgr status`"
         elif coordinator.draft.state.maintenance:
             refusal = "a maintenance is on: hamgr maintenance off"
         elif lost := coordinator.evidence.lost():
             names = ", ".join(lost)
-            refusal = f"{names} may run something: start hamgrd there, or have it off (hamgr fence, hamgr fence ack)"
+            refusal = f"{names} may run something: start hamgrd there, or fence the node (hamgr fence, hamgr fence ack)"
         elif self._two_would_part(coordinator, removed):
-            refusal = "of two nodes without an arbiter each is a quorum by its own file: both must be there for a push"
+            refusal = "two nodes without an arbiter must both be online for a push"
         if refusal:
             self._answers.answer(requester, False, refusal)
             return
@@ -192,7 +193,7 @@ class Pushing:
             else:
                 self._go_on_with_inherited(now, coordinator)
         elif self._push is not None and coordinator.draft.state.maintenance:
-            self._give_back("a maintenance was begun meanwhile: nothing is changed")
+            self._give_back("a maintenance began meanwhile: nothing is changed")
         elif self._push is not None:
             self._propose(now, coordinator, self._push)
         elif coordinator.draft.state.pushing:
@@ -266,7 +267,7 @@ class Pushing:
         coordinator.draft.amend(config=proposed, proposed=ConfigStamp())
         if proposed.added:
             coordinator.view.expect(proposed.added)
-        text = f"configuration {proposed.version} ({proposed.digest}) is committed: every node starts anew with it"
+        text = f"configuration {proposed.version} ({proposed.digest}) is committed: every hamgrd restarts with it"
         self._outbox.tell(Kind.CONFIG, text, digest=proposed.digest, version=str(proposed.version))
         if push is not None:
             self._push = None
@@ -297,16 +298,16 @@ class Pushing:
             why = "no configuration is being pushed"
             if coordinator.draft.state.pushing:
                 version = coordinator.draft.state.config.version
-                why = f"configuration {version} is committed: push the last one anew (FILE.previous)"
+                why = f"configuration {version} is committed: `hamgr config undo` goes back to the previous one"
             self._answers.answer(requester, False, why)
             return
         elif self._me.spec.two_node:
-            why = "of two nodes one may have committed it: the other must be there, or be off (hamgr fence ack)"
+            why = "the other node may have committed it: that node must be online, or confirmed off (hamgr fence ack)"
             self._answers.answer(requester, False, why)
             return
         elif not self._withdrawn(coordinator):
             self._withdraw(coordinator, f"{who} said so")
-        self._answers.answer(requester, True, "the push is withdrawn: every node keeps, or comes back to, what it ran")
+        self._answers.answer(requester, True, "the push is withdrawn: every node runs the previous configuration")
 
     def _take_back(self, now: float, coordinator: Coordinator, why: str) -> None:
         """Nobody has seen it committed, since only we could have done that."""
@@ -370,4 +371,4 @@ class Pushing:
             self._lost()
 
     def _lost(self) -> None:
-        self._give_back("the coordinator was lost meanwhile: look at `hamgr status` for what became of it")
+        self._give_back("the coordinator was lost meanwhile: `hamgr status` shows the result")

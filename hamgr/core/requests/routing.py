@@ -147,8 +147,8 @@ class Requests:
         assert open_.forward is not None
         if open_.by and not self._goes_on(open_):
             text = (
-                f"{open_.by}, which had it, is coordinator no more: `hamgr status` tells whether it was carried out;"
-                " if not, say it again"
+                f"{open_.by} got the request, but is no longer coordinator:"
+                " `hamgr status` shows whether it was done; if not, run the command again"
             )
             self._answers.reply(request, False, text)
             return
@@ -231,7 +231,7 @@ class Requests:
             self._me.spec, verb, forward.node, forward.group, forward.config, (), forward.groups
         )
         if not wrong and coordinator.alone and verb in _TOGETHER:
-            return "that takes a quorum, and there is only an operator's override"
+            return "that needs a quorum; an override is not enough"
         return wrong
 
     def _carry_out(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
@@ -261,7 +261,7 @@ class Requests:
             case Verb.ACCEPT_ARBITER:
                 self._arbiter_change.serve(now, coordinator, requester, forward)
             case Verb.LEAVE | Verb.OVERRIDE:
-                self._answers.answer(requester, False, "that is asked of the node itself")
+                self._answers.answer(requester, False, "run this command on the node itself")
 
     def _serve_rebalance(self, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         if not self._support.authoritative():
@@ -281,7 +281,7 @@ class Requests:
                     target, Forward(forward.request, forward.verb, target, forward.group, forward.operator)
                 )
             elif not failed:
-                self._answers.answer(requester, False, f"{target} is not a member of the view now")
+                self._answers.answer(requester, False, f"{target} is not online now")
                 return
         what = forward.group or "all groups"
         kept = [
@@ -300,7 +300,7 @@ class Requests:
             self._led = now
         for request, open_ in list(self._answers.open.items()):
             if now >= open_.until or not self._election.initialised:
-                text = f"no answer of {open_.by or 'a coordinator'} in time; look at `hamgr status`"
+                text = f"no answer from {open_.by or 'a coordinator'} in time; look at `hamgr status`"
                 self._answers.reply(request, False, text)
             elif self._election.following and open_.forward is not None:
                 self._pass_on(now, request)

@@ -41,7 +41,7 @@ class Switching:
         if self._disk.state.maintenance and (self._staged.active(committed.digest) or self._leads_others(now)):
             return
         self._outbox.tell(
-            Kind.CONFIG, f"{self._me.name} starts anew with configuration {committed.version}", self._me.name
+            Kind.CONFIG, f"{self._me.name} restarts hamgrd with configuration {committed.version}", self._me.name
         )
         self._leaving.begin(restart=True)
 

@@ -34,9 +34,9 @@ def fault(
         # It names a node that it adds, and that is in no configuration yet.
         return ""
     if verb in _OF_A_NODE and not node:
-        return f"it takes the name of a node; there are {_listed(spec.names)}"
+        return f"this command needs the name of a node; there are {_listed(spec.names)}"
     if verb is Verb.RELEASE and not group:
-        return f"it takes the name of a group; there are {_listed([one.name for one in spec.groups])}"
+        return f"this command needs the name of a group; there are {_listed([one.name for one in spec.groups])}"
     for name in (node, *nodes):
         if name not in spec.names and (name or name in nodes):
             return f"node {_shown(name)} is not configured; there are {_listed(spec.names)}"

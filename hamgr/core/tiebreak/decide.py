@@ -293,7 +293,7 @@ class ClusterArbiter:
         told, node = max(seen, default=(0, ""))
         if self._book.voter and told > max(self._book.vote_epoch, self._doubtful[0]):
             text = f"{node} was told of the vote of epoch {told}, and this record ends with {self._book.vote_epoch}"
-            text += ": it is an old one that was put back, and learns again before it votes"
+            text += ": an old record was restored, so the arbiter learns from the nodes before it votes"
             notes.append(Explain(text, "learns", node))
             self._book = replace(self._book, voter=False)
             self._told &= {reporter}
@@ -348,7 +348,7 @@ class ClusterArbiter:
         roster = [entry.node for entry in book.state.roster]
         if roster and name not in roster:
             # Nodes that were removed one by one, and come back with old files, must not be a quorum with this vote.
-            text = f"{name} is none of the cluster's nodes ({', '.join(roster)}): it was removed, or is not added yet"
+            text = f"{name} is not a node of the cluster ({', '.join(roster)}): it was removed, or is not added yet"
             return _Refusal("removed", text)
         if self._outdated(peer.report) and not book.state.maintenance:
             text = f"{name} missed configuration {book.state.config.version} of the cluster, and may not know its nodes"

@@ -94,7 +94,7 @@ class DiskArbiter:
         self._unsure = True
         """Of what our own slot says, and whether it is ours: it must be read before anything is written."""
         self._watch = SlotWatch(life)
-        self._taken = f"somebody else writes into the slot of {node}: has another machine its name?"
+        self._taken = f"somebody else writes into the slot of {node}: does another machine have the same name?"
         self._stored = Stamp()
         self._claim: Claim | None = None
         self._claimed_at = float("-inf")

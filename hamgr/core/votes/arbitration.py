@@ -198,8 +198,9 @@ class Arbitration:
         for name in answer.undead:
             if name in self._me.spec.names and name not in self._undead:
                 text = (
-                    f"{name} counts as off, but the arbiter hears from it that it runs groups: its fence device lied,"
-                    f" or somebody said `hamgr fence ack {name}` while it was on; switch it off, and check the data"
+                    f"{name} counts as off, but the arbiter hears from it that it runs groups:"
+                    f" its fence device lied, or somebody ran `hamgr fence ack {name}` while it was on;"
+                    " switch it off, and check the data"
                 )
                 self._outbox.tell(Kind.SPLIT_BRAIN, text, name)
         self._undead = answer.undead
@@ -210,8 +211,9 @@ class Arbitration:
         self.detail = (
             f"{state.next_arbiter} takes the place of {state.arbiter or 'none'}; until that is done no arbiter counts"
             if state.next_arbiter
-            else f"{answer.store or 'an arbiter without an identity'} is not the cluster's arbiter, which is"
-            f" {state.arbiter}; if it shall be from now on: hamgr arbiter accept"
+            else f"{answer.store or 'an arbiter without an identity'} is not the cluster's arbiter,"
+            f" which is {state.arbiter};"
+            " to use it from now on: hamgr arbiter accept"
         )
         if answer.store != self._told_foreign and not state.next_arbiter:
             self._told_foreign = answer.store

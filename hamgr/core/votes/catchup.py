@@ -122,7 +122,8 @@ class CatchUp:
             )
         if self._leadership.coordinator is not None:
             found += [
-                f"{name} missed configuration {config.version}: it is brought there, and starts nothing before that"
+                f"{name} missed configuration {config.version}:"
+                " it starts nothing until the others have sent it the file"
                 for name, _life in sorted(self.lacking())
             ]
         return found

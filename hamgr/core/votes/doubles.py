@@ -113,12 +113,13 @@ class Doubles:
     def _text(self, name: str) -> str:
         if self._membership.peers[name].heard:
             return (
-                f"two machines speak as {name}: one is a copy of the other (a cloned disk, a restored snapshot)."
-                f" {self._me.name} goes on with the one that it knew first; switch the other one off"
+                f"two machines speak as {name}: one is a copy of the other (a cloned disk,"
+                f" a restored snapshot). {self._me.name} goes on with the one that it knew first;"
+                " switch the other one off"
             )
         return (
-            f"another machine than before speaks as {name}, and is not taken in: the former one is not known to be off."
-            f" If it is, seen with your own eyes: hamgr fence ack {name}"
+            f"a different machine speaks as {name}, and is not admitted:"
+            f" the former one is not known to be off. If you have checked that it is off: hamgr fence ack {name}"
         )
 
     def pulse(self, now: float) -> None:
@@ -137,14 +138,13 @@ class Doubles:
             text = f"{', '.join(by)} hears another machine that speaks as {self._me.name}, and goes on with that one"
             found.append(f"{text}: this machine gets nothing to run; switch the copy off")
         if by := [peer.name for peer in self._membership.peers.values() if peer.own_name.refused]:
-            text = f"{', '.join(by)} remembers another machine as {self._me.name}, and does not take this one in"
+            text = f"{', '.join(by)} remembers another machine as {self._me.name}, and does not admit this one"
             found.append(
-                f"{text}; if the former one is off, seen with your own eyes, say there: hamgr fence ack {self._me.name}"
+                f"{text}; if you have checked that the former one is off, run there: hamgr fence ack {self._me.name}"
             )
         if self._copied and not self.taken_in:
             found.append(
-                f"the state directory is of another machine that spoke as {self._me.name}:"
-                " this one stands for no election"
-                " before a coordinator admits it; if it has taken the other one's place for good: hamgr adopt"
+                f"the state directory of {self._me.name} comes from another machine:"
+                " this one can't lead until a coordinator admits it; if it replaces the other machine: hamgr adopt"
             )
         return found

@@ -61,12 +61,15 @@ class Voters:
         deciding = self._support.deciding_voters()
         if present.coming and not present.coming.is_quorum(deciding):
             if present.may_be_given_up:
-                text = f"the change of the voters is given up, as too few of the new ones are there: {present.current}"
+                text = (
+                    "the change of the voters is cancelled, because too few of the new voters are online:"
+                    f" {present.current}"
+                )
                 self._go_over(coordinator, present.current, text)
             return
         if present.coming:
             if present.is_agreed(self._support.who_stored(coordinator.draft.published.stamp)):
-                self._go_over(coordinator, present.coming, f"from now on vote: {present.coming}")
+                self._go_over(coordinator, present.coming, f"the voters are now {present.coming}")
             return
         if coordinator.view.outdated(self._me.name):
             return  # its file does not say who shall vote

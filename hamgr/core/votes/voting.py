@@ -304,7 +304,7 @@ class Voting:
         text = f"{name} is coordinator of epoch {epoch} by the votes of {', '.join(voters)}"
         if is_overriding(epoch):
             voters = (*voters, f"{election.lender} (override)")
-            text = f"{name} is coordinator of epoch {epoch} by the word of {election.lender} alone"
+            text = f"{name} is coordinator of epoch {epoch} by the override of {election.lender}"
         inherited = self._doubles.inherited(newest(election.merged, self._disk.state))
         reign = Coordinator(
             self._me, self._outbox, self._membership, epoch, voters, inherited, self._support.stored_by_quorum

@@ -103,10 +103,12 @@ def test_another_move_than_the_one_that_was_shown_is_not_asked_for_again(
     monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     daemon = Daemon(*MOVES)
-    daemon.refusals["g1"] = "meanwhile another move comes first (g3: b -> c: ...): look again"
+    daemon.refusals["g1"] = (
+        "the plan has changed, and another move comes first (g3: b -> c: ...): run the command again"
+    )
     assert run(monkeypatch, daemon) == 1
     assert daemon.asked == ["g1 b"]
-    assert "g1 is not moved: meanwhile another move comes first" in capsys.readouterr().err
+    assert "g1 is not moved: the plan has changed, and another move comes first" in capsys.readouterr().err
 
 
 def test_an_interrupt_leaves_what_was_moved_and_what_is_on_its_way(

@@ -138,7 +138,7 @@ def test_a_lone_node_waits_for_the_other_until_an_operator_says_that_it_is_off(n
     assert node.hamgr("explain", "web").stdout.splitlines() == [
         "web  started on a",
         "  a: no other node can run it",
-        "  not b: b is not in the view",
+        "  not b: b is not online",
     ]
     assert json.loads(node.hamgr("explain", "web", "--json").stdout)["target"] == "a"
     assert "no group wbe; there are: web" in node.hamgr("explain", "wbe").stderr
@@ -159,9 +159,7 @@ def test_a_lone_node_waits_for_the_other_until_an_operator_says_that_it_is_off(n
 
     alone = node.hamgr("standby", "--json")
     assert alone.returncode == 1
-    refused = (
-        "no other node could run web: b is not in the view. To stop what runs all the same: hamgr standby a --force"
-    )
+    refused = "no other node could run web: b is not online. To stop the groups anyway: hamgr standby a --force"
     assert json.loads(alone.stdout) == {"done": False, "text": refused}
     assert node.hamgr("fence", "b").returncode == 1, "b has no device"
     assert node.hamgr("fence", "a").returncode == 1

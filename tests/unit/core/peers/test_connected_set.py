@@ -137,7 +137,7 @@ def test_a_dead_node_that_a_member_hears_is_spared_until_it_has_settled() -> Non
     cluster = Cluster(3)
     lost = Links(unheard={"c": ("b",)})
     cluster.draw(lost, "ab", now=0.0)
-    assert cluster.circle.held == {"c": "b hears it, which a does not; that is looked at for 100.0 s more"}
+    assert cluster.circle.held == {"c": "b can hear it, but a can't; hamgr waits for 100.0 s more"}
     cluster.draw(lost, "ab")
     assert cluster.circle.held == {}
 

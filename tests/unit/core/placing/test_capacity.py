@@ -120,7 +120,7 @@ def test_why_a_group_is_where_it_is_can_be_asked_of_the_coordinator() -> None:
     assert coordinator.coordinator is not None
     (g1, g2) = coordinator.status(found.now).groups
     assert g1.why == (
-        "a: it is there, and stays",
+        "a: it already runs there",
         "not b: nothing is moved only to balance (hamgr rebalance)",
         "not c: nothing is moved only to balance (hamgr rebalance)",
     )
@@ -158,7 +158,7 @@ def test_more_than_a_node_has_is_never_started_there_and_the_simulator_would_see
     assert process is not None
     status = process.node.status(0.0) if process.node.coordinator else world.machines["c"].process.node.status(0.0)  # type: ignore[union-attr]
     waits = next(group.waits for group in status.groups if group.name == "mail")
-    assert waits == ("no node can run mail: it needs memory 3, b has 1 left beside web; a is not in the view",)
+    assert waits == ("no node can run mail: it needs memory 3, b has 1 left beside web; a is not online",)
 
     monkeypatch.setattr(Room, "_fits", lambda *any: True)
     monkeypatch.setattr(Room, "lacks", lambda *any: "")

@@ -17,8 +17,8 @@ READY = Candidate("b")
     ("group", "candidate", "targets", "reason"),
     [
         (WEB, READY, {}, ""),
-        (GroupSpec("web", ("a", "c")), READY, {}, "b is none of its nodes"),
-        (WEB, None, {}, "b is not in the view"),
+        (GroupSpec("web", ("a", "c")), READY, {}, "b is not one of its nodes"),
+        (WEB, None, {}, "b is not online"),
         (WEB, Candidate("b", resting("b", True, "")), {}, "b is on standby (hamgr online b)"),
         (WEB, Candidate("b", resting("b", False, "its disk is full")), {}, "b can't run anything: its disk is full"),
         (GroupSpec("web", together_with=("db",)), READY, {"db": "a"}, "it runs with db, not on b"),

@@ -99,7 +99,7 @@ def test_in_mode_ask_a_node_is_fenced_by_whom_confirmed_it() -> None:
     cluster.run(20.0)
     assert fence_records(cluster) == []
     (question,) = said(cluster, Kind.TAKEOVER_ASKED)
-    assert question == "a is dead: no link hears it; it is fenced when somebody says `hamgr confirm a`"
+    assert question == "a is dead: no link hears it; to fence it, run `hamgr confirm a`"
     cluster.post("c", OperatorAsked(1, Verb.CONFIRM, operator="eve@c"))
     cluster.run(1.0)
     assert cluster.owners("web") == ["b"]
@@ -210,7 +210,7 @@ def test_the_delays_of_devices_hold_back_what_the_cluster_wants_and_not_an_opera
 def test_of_two_nodes_a_fencing_that_took_longer_than_the_other_waits_is_told_of() -> None:
     two = ClusterSpec("t", (NodeSpec("a"), NodeSpec("b")), two_node=True, fence_delay=2.0)
     assert too_slow(two, "a", "b", 1.9) == ""
-    assert "it took 2.5 s to fence b, which waits 2 s before it shoots" in too_slow(two, "a", "b", 2.5)
+    assert "it took 2.5 s to fence b, which waits 2 s before it fences back" in too_slow(two, "a", "b", 2.5)
     assert too_slow(ClusterSpec("t", two.nodes, arbiter=True), "a", "b", 9.0) == ""
 
 
@@ -218,5 +218,5 @@ def test_the_delay_of_a_device_is_a_lead_for_the_node_that_it_switches() -> None
     nodes = (NodeSpec("a", fence_delays=(3.0,)), NodeSpec("b"))
     two = ClusterSpec("t", nodes, two_node=True, fence_delay=0.0)
     assert (two.lead("a", "b"), two.lead("b", "a")) == (3.0, 0.0)
-    assert "which waits 3 s before it shoots" in too_slow(two, "a", "b", 3.5)
+    assert "which waits 3 s before it fences back" in too_slow(two, "a", "b", 3.5)
     assert too_slow(two, "b", "a", 3.5) == "", "it is not to be the first"

@@ -63,7 +63,7 @@ def test_the_moves_are_made_one_after_the_other_until_there_is_nothing_to_move(a
     assert planned(found) == ["g1 c->a", "g2 c->b"]
     assert ask(found, "g1", "a", at=at) == (True, "g1 moves from c to a")
     if at == "a":
-        busy = "nothing is moved while other things are: g1 is to run on a, and is not started there yet"
+        busy = "the cluster is still busy: g1 is to run on a, and is not started there yet"
         assert ask(found, "g2", "b") == (False, busy)
     found.run(1.0)
     assert owners(found, *NAMES) == "a c c c"
@@ -103,7 +103,7 @@ def test_a_node_of_less_health_gets_nothing_and_nobody_does_before_it_is_known_w
     for node in "bc":
         found.post(node, HealthChanged(1))
     found.run(1.0)
-    assert ask(found)[1] == "nothing is moved while other things are: the health of the nodes has changed just now"
+    assert ask(found)[1] == "the cluster is still busy: the health of the nodes has changed just now"
     found.run(15.0)
     assert planned(found) == ["g1 c->b", "g2 c->b"]
 
@@ -127,7 +127,9 @@ def test_another_move_than_the_one_that_was_shown_is_not_made() -> None:
     found = spread(*NAMES)
     done, text = ask(found, "g2", "b")
     assert not done
-    assert text == "meanwhile another move comes first (g1: c -> a: c has 4 groups, a 0): look again"
+    assert text == (
+        "the plan has changed, and another move comes first (g1: c -> a: c has 4 groups, a 0): run the command again"
+    )
 
 
 def test_a_node_that_is_not_known_to_be_off_stops_it_for_nothing_could_be_started() -> None:
@@ -160,7 +162,7 @@ def test_in_maintenance_nothing_is_moved() -> None:
     found.run(2.0)
     assert ask(found, "g1", "a") == (
         False,
-        "nothing is moved while other things are: in maintenance nothing is moved: hamgr maintenance off",
+        "the cluster is still busy: in maintenance nothing is moved: hamgr maintenance off",
     )
 
 

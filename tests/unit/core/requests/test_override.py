@@ -62,7 +62,7 @@ def test_it_ends_with_a_real_quorum_and_the_group_goes_on() -> None:
     assert cluster.nodes["b"].election.following == cluster.nodes["a"].election.following != ""
     assert cluster.owners("web") == ["a"]
     assert [one.text for _, name, one in cluster.told if one.kind is Kind.QUORUM_OVERRIDE][1:] == [
-        "the decision of eve@a in place of a quorum ends: there is a quorum again"
+        "the quorum override of eve@a ends: there is a quorum again"
     ]
 
 
@@ -79,8 +79,8 @@ def test_what_he_said_counts_no_longer_when_it_has_ended() -> None:
 @pytest.mark.parametrize(
     ("off", "why"),
     [
-        (("b",), "c is not heard, and was not said to be off"),
-        ((), "b, c is not heard, and was not said to be off"),
+        (("b",), "c is not heard, and you did not confirm that it is off"),
+        ((), "b, c is not heard, and you did not confirm that it is off"),
     ],
 )
 def test_every_node_that_is_not_heard_must_be_named(off: tuple[str, ...], why: str) -> None:
@@ -106,7 +106,7 @@ def test_a_life_that_no_quorum_knows_as_a_member_may_not() -> None:
     cluster.power_off("a")
     cluster.power_on("a")
     cluster.run(4.0)
-    assert "no quorum knows this life of a's daemon as a member" in ask(cluster, "a", "b", "c").text
+    assert "no quorum has admitted a since its daemon started" in ask(cluster, "a", "b", "c").text
 
 
 def test_epochs_of_an_override_are_one_nodes_alone() -> None:

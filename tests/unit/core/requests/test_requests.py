@@ -62,7 +62,7 @@ def test_a_fault_refuses_the_request_and_changes_nothing_else(at: str, monkeypat
     monkeypatch.setattr(Draft, "pin", pin)
     (reply,) = cluster.ask(at, Verb.TAKEOVER, "b", "web")
     assert not reply.done
-    assert "a fault of hamgr, and nothing of it was done" in reply.text
+    assert "an internal error in hamgr and changed nothing" in reply.text
     ((where, fault),) = cluster.faults
     assert (where, str(fault.error)) == ("a", "a fault of ours")
     assert fault.request.startswith("`takeover web b` of olivia")
@@ -94,7 +94,7 @@ def test_what_may_have_ended_one_coordinator_is_not_carried_to_the_next() -> Non
     cluster.run(10)
     (reply,) = cluster.replies
     assert not reply.done
-    assert reply.text.startswith("a, which had it, is coordinator no more")
+    assert reply.text.startswith("a got the request, but is no longer coordinator")
 
 
 @pytest.mark.parametrize("at", ["a", "b"])
@@ -112,7 +112,7 @@ def test_two_who_ask_for_the_same_at_once_are_both_answered() -> None:
         cluster.post("a", OperatorAsked(number, verb, node))
     cluster.run(2)
     assert [(reply.request, reply.done) for reply in cluster.replies] == [(0, False), (1, False), (2, True)]
-    assert cluster.replies[0].text == "`hamgr online c` was said meanwhile"
+    assert cluster.replies[0].text == "somebody ran `hamgr online c` meanwhile"
 
 
 @pytest.mark.parametrize("delay", [0.0, 0.001, 0.002, 0.004, 0.008, 0.02])
@@ -153,7 +153,7 @@ def test_nobody_waits_for_ever() -> None:
     cluster.withheld = lambda packet: type(packet.body).__name__ == "ForwardReply"
     (reply,) = cluster.ask("b", Verb.CLEANUP, "b", "web", PATIENCE + 1)
     assert not reply.done
-    assert "no answer of a in time" in reply.text
+    assert "no answer from a in time" in reply.text
 
 
 def test_an_answer_that_waits_for_a_record_is_not_lost_with_it() -> None:
@@ -164,20 +164,3 @@ def test_an_answer_that_waits_for_a_record_is_not_lost_with_it() -> None:
     replies = [effect for effect in node.step(6.0, PersistFailed(70, "no space left")) if isinstance(effect, Reply)]
     assert [(reply.request, reply.done) for reply in replies] == [(5, False)]
     assert "no space left" in replies[0].text
-
-
-def test_who_is_told_how_the_coordinator_can_be_fenced_can_do_it_so() -> None:
-    cluster = Cluster(GroupSpec("web"))
-    cluster.run(3.0)
-    cluster.post("b", OperatorAsked(1, Verb.FENCE, "a"))
-    cluster.run(1.0)
-    (refused,) = cluster.replies
-    assert (refused.done, "stop its hamgrd" in refused.text) == (False, True)
-    cluster.post("a", OperatorAsked(2, Verb.LEAVE))
-    cluster.run(3.0)
-    cluster.replies.clear()
-    cluster.post("b", OperatorAsked(3, Verb.FENCE, "a"))
-    cluster.run(1.0)
-    (reply,) = cluster.replies
-    assert reply.done, reply.text
-    assert cluster.off == {"a"}

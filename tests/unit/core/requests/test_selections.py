@@ -88,7 +88,7 @@ def test_a_group_that_follows_another_is_not_taken_over_alone() -> None:
     assert (cluster.owners("db"), cluster.owners("web")) == (["a"], ["a"])
     effects = cluster.nodes["a"].step(cluster.now, OperatorAsked(1, Verb.TAKEOVER, "b", "web"))
     (refused,) = [effect for effect in effects if isinstance(effect, Reply)]
-    assert refused == Reply(1, False, "web runs where db runs: take that over")
+    assert refused == Reply(1, False, "web runs where db runs: move that group instead")
     cluster.post("a", OperatorAsked(2, Verb.TAKEOVER, "b", "db"))
     cluster.run(3)
     assert (cluster.owners("db"), cluster.owners("web")) == (["b"], ["b"])

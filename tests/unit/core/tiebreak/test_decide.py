@@ -536,7 +536,7 @@ def test_a_node_that_was_removed_from_the_cluster_gets_no_vote() -> None:
     state = ClusterState(Stamp(4, 2), "a", (RosterEntry("a", 1), RosterEntry("b", 1)))
     arbiter.report(0.0, "a", 1, says(state=state))
     old = says(5, settle=0.0, nodes=("a", "b", "c"), alive=("c",))
-    assert "none of the cluster's nodes (a, b)" in answer(arbiter.report(20.0, "c", 1, old), "c").refused
+    assert "not a node of the cluster (a, b)" in answer(arbiter.report(20.0, "c", 1, old), "c").refused
     assert arbiter.book.vote_epoch == 4
     assert answer(arbiter.report(20.1, "b", 1, says(5, settle=0.0)), "b").voted_for == "b"
 

@@ -315,7 +315,7 @@ def test_of_two_machines_with_one_name_the_first_keeps_its_slot() -> None:
         a.report(now, deadtime=1.0)
         twin.report(now + 0.1, deadtime=1.0)
         assert not a.lost
-    assert "has another machine its name?" in twin.lost
+    assert "does another machine have the same name?" in twin.lost
     assert a.report(4.0, claim=5, load=1, deadtime=1.0).voted_for == "a"
     assert not twin.answer.voter
 
@@ -326,7 +326,7 @@ def test_who_lost_its_slot_writes_nothing_more() -> None:
     a.disk.claims["a"] = replace(a.disk.claims["a"], life=2)
     puts = len(a.disk.puts)
     a.report(2.1, deadtime=1.0)
-    assert "has another machine its name?" in a.lost
+    assert "does another machine have the same name?" in a.lost
     a.report(2.2, deadtime=1.0)
     assert a.disk.puts[puts:] == []
 

@@ -72,5 +72,5 @@ def test_who_missed_a_push_gets_no_vote_unless_everybody_is_in_the_middle_of_it(
 def test_the_status_tells_what_such_a_node_waits_for() -> None:
     (told,) = node().catchup.waits()
     assert told.startswith("b missed configuration 2 (d2), so it leads nobody and starts nothing: waits for a node")
-    assert node(staged=(StagedRecord("d2", ()),)).catchup.waits() == [], "it is about to start anew with it"
+    assert node(staged=(StagedRecord("d2", ()),)).catchup.waits() == [], "it is about to restart with it"
     assert node(config="d2").catchup.waits() == []
