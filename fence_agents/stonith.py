@@ -63,7 +63,8 @@ class Plugin:
         known = self._run("-t", self._plugin, "-n").split()
         unknown = [name for name in self._parameters if name not in known]
         given = len(self._positional.split()) or len(self._parameters)
-        if unknown or given > len(known) or (known and not given):
+        # The last parameter takes the rest of the line, with its blanks: no number of words is too high.
+        if unknown or bool(known) != bool(given):
             found = f"unknown {', '.join(unknown)}" if unknown else f"{given} parameters"
             raise UsageError(f"parameters of {self._plugin}: found {found}; allowed: {', '.join(known) or 'none'}")
 

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+import select
 import shutil
 import subprocess
 import sys
+import tty
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -68,7 +71,6 @@ def test_an_unknown_plugin_is_told_with_those_that_are_here() -> None:
         ({"parameters": "b"}, "no name=value"),
         ({"parameters": 'hostlist="b'}, "a mistake in the quotes"),
         ({"parameters": "hostlist=b", "positional": "b"}, "not both"),
-        ({"positional": "1 2 3 4 5 6 7 8 9 10"}, "found 10 parameters"),
         ({}, "found 0 parameters"),
         ({"parameters_file": "/nowhere"}, "No such file"),
     ],
@@ -77,6 +79,26 @@ def test_wrong_parameters_are_refused_and_right_ones_named(given: dict[str, str]
     done = agent(plugin="external/riloe", action="validate-all", **given)
     assert done.returncode == 1
     assert words in done.stderr
+
+
+def test_the_last_parameter_takes_the_rest_of_the_line() -> None:
+    """The sample of Heartbeat's own ha.cf, with this test as the power switch on the serial line."""
+    switch, line = os.openpty()
+    tty.setraw(line)
+    device = {"plugin": "rps10", "positional": f"{os.ttyname(line)} a 3 b 7", "nodename": "b", "method": "reset"}
+    try:
+        assert agent(action="validate-all", **device).returncode == 0
+        with ThreadPoolExecutor() as thread:
+            fence, heard = thread.submit(agent, action="off", **device), b""
+            while not fence.done() and b"7T" not in heard:
+                os.write(switch, b"RPS-10 Ready\n\r")
+                heard += os.read(switch, 100) if select.select([switch], [], [], 0.1)[0] else b""
+            os.write(switch, b"Plug 7 Off\n\rPlug 7 On\n\rComplete" + b"\n\r" * 4)
+            assert fence.result().returncode == 0, fence.result().stderr
+        assert b"7T" in heard, "toggle outlet 7"
+    finally:
+        os.close(switch)
+        os.close(line)
 
 
 def test_parameters_come_from_a_file_too(tmp_path: Path) -> None:
