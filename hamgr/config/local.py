@@ -227,7 +227,7 @@ def _resources(config: Config, node: str, kinds: Kinds) -> Iterator[tuple[str, s
 def _mounted_by_groups(config: Config) -> list[str]:
     """Directories that are empty while the file system is mounted on another node."""
     everything = (resource for group in config.groups for resource in group.resources)
-    return [str(resource.options.get("directory")) for resource in everything if resource.kind == "filesystem"]
+    return [str(one.options.get("directory")) for one in everything if one.kind in ("filesystem", "bind")]
 
 
 def _lies_in(value: object, directories: Collection[str]) -> bool:

@@ -122,6 +122,24 @@ def _uses(process: Process, mount: Mount, namespace: str, here: list[Mount]) -> 
     return _maps(process, mount.device)
 
 
+def users_below(mount: Mount) -> list[Process]:
+    """Who keeps a bind mount busy. Only paths count: others may use the same disk through another mount."""
+    found = []
+    for process in all_alive():
+        with IfThere():
+            if any(_is_below(path, mount.directory) for path in (*_held_by(process), *_mapped_by(process))):
+                # In a container the same path may be another directory.
+                there = {(one.device, one.root, one.directory) for one in mounted(process.pid)}
+                found += [process] if (mount.device, mount.root, mount.directory) in there else []
+    return found
+
+
+def _mapped_by(process: Process) -> Iterator[str]:
+    if process.state != "D":  # as in `_maps`
+        with IfThere(), open(f"{PROC}/{process.pid}/maps", "rb") as file:
+            yield from (os.fsdecode(line.rstrip(b"\n").split(None, 5)[-1]) for line in file)
+
+
 def copies(mount: Mount, mounts: list[Mount]) -> list[Mount]:
     """The same file system in another namespace. An export may be mounted there for others as well: only what is on the
     same directory counts."""

@@ -15,6 +15,7 @@ from types import MappingProxyType
 
 from hamgr.resources.address import kind as vip
 from hamgr.resources.check import kind as check
+from hamgr.resources.filesystem import bind_kind
 from hamgr.resources.filesystem import kind as filesystem
 from hamgr.resources.ocf import kind as ocf
 from hamgr.resources.program import command_kind, linuxha_kind, lsb_kind, process_kind
@@ -32,6 +33,7 @@ RESOURCE_KINDS: Mapping[str, ResourceKind] = MappingProxyType(
         "command": command_kind.KIND,
         "process": process_kind.KIND,
         "filesystem": filesystem.KIND,
+        "bind": bind_kind.KIND,
         "systemd": systemd.KIND,
         "tcp": check.TCP,
         "http": check.HTTP,

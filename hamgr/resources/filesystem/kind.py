@@ -33,13 +33,17 @@ def _check_device(value: str) -> str:
     return 'a path below /dev, "LABEL=...", "UUID=...", or what the file system\'s mount takes, as "server:/export"'
 
 
-def _check_directory(value: str) -> str:
+def check_directory(value: str) -> str:
     return "" if os.path.isabs(value) and os.path.normpath(value) != "/" else "the absolute path of a directory"
 
 
 def _check_options(value: str) -> str:
     if {"bind", "rbind"} & set(value.split(",")):
-        return "no bind mount: mount the file system itself"
+        return 'options without bind; a bind mount is a resource with kind = "bind"'
+    return check_mount_options(value)
+
+
+def check_mount_options(value: str) -> str:
     return "" if not set(value) & set(" \t") else 'options of mount(8) with commas and no blanks, as "noatime,nodev"'
 
 
@@ -68,7 +72,7 @@ def _build(config: ResourceConfig, surroundings: Surroundings) -> Resource:
 KIND = ResourceKind(
     (
         Option("device", str, required=True, check=_check_device),
-        Option("directory", str, required=True, check=_check_directory),
+        Option("directory", str, required=True, check=check_directory),
         Option("fstype", str),
         Option("options", str, check=_check_options),
         Option("force_unmount", bool, default=True),

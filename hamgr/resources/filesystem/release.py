@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import signal
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -22,23 +21,13 @@ from hamgr.machine.processes import (
     living_in,
     namespaces,
     openers_of,
-    send,
-    still_there,
     users_of,
     users_of_detached,
 )
-from hamgr.machine.words import first_few
 from hamgr.resources.execution import Unkilled, run
 from hamgr.resources.filesystem import exclusive, unmounting
+from hamgr.resources.filesystem.eviction import PAUSE, Eviction, Obstacle, listed, named
 from hamgr.resources.filesystem.own_mounts import OwnMounts, Seen
-from hamgr.resources.resource import ResourceError
-
-TERM_SHARE = 0.4
-"""Of the patience: for who was asked to end by SIGTERM. SIGKILL follows."""
-
-PAUSE = 0.1
-LONGEST_PAUSE = 1.0
-"""Seconds between two tries, and looks at who still uses it."""
 
 ANSWER_WAIT = 3.0
 """Seconds for a disk to answer where it need not: one that is broken would hold up a takeover on the other nodes."""
@@ -46,21 +35,7 @@ ANSWER_WAIT = 3.0
 FREE_WAIT = 1.0
 """Seconds for a disk that a probe finds in use: it may be just being looked at, as by fsck at boot."""
 
-NAMED = 5
-"""Processes that a message names."""
-
 SWAPS = Path("/proc/swaps")
-
-
-@dataclass(frozen=True, slots=True)
-class Obstacle:
-    """what: as the begin of a sentence, `/srv/data is busy`. why: the whole reason, for when it lasts. sure: False for
-    users that may only look at the disk: they are ended only when nothing else has helped."""
-
-    what: str
-    why: str
-    users: list[Process]
-    sure: bool = True
 
 
 @dataclass
@@ -76,23 +51,10 @@ class Release:
     patience: float
     had: bool = False
     _disks: set[Number] = field(default_factory=set)
-    _asked: set[Process] = field(default_factory=set)
 
     async def run(self) -> None:
         """Raises ResourceError if somebody still has it when the patience is over."""
-        clock = asyncio.get_running_loop().time
-        until = clock() + self.patience
-        mercy = clock() + self.patience * TERM_SHARE
-        pause = PAUSE
-        while (obstacle := await self._try(until - clock())) is not None:
-            users = obstacle.users
-            if clock() >= until:
-                raise ResourceError(obstacle.why)
-            if self.force and users and (obstacle.sure or clock() >= mercy):
-                self._end(obstacle, killing=clock() >= mercy)
-                self._asked.update(users)
-            await _until_gone(users, min(until, max(mercy, clock() + pause)), pause)
-            pause = min(2 * pause, LONGEST_PAUSE)
+        await Eviction(self.tell, self.force, self.patience).run(self._try)
 
     async def _try(self, left: float) -> Obstacle | None:
         seen = await self.own_mounts.look()
@@ -156,18 +118,6 @@ class Release:
             return Obstacle(f"{where} is busy", f"{where} can't be unmounted: {finished.output}; {named(users)}", users)
         return None
 
-    def _end(self, obstacle: Obstacle, *, killing: bool) -> None:
-        """Ask each once to end, and kill who does not."""
-        others = [process for process in obstacle.users if process.pid != os.getpid()]
-        asked = [process for process in others if process in self._asked]
-        new = [process for process in others if process not in self._asked]
-        orders = [(signal.SIGTERM, new, "asked to end (SIGTERM)"), (signal.SIGKILL, asked if killing else [], "killed")]
-        for number, processes, how in orders:
-            for process in processes:
-                send(process, number)
-            if processes:
-                self.tell(Kind.WARNING, f"{obstacle.what}: {named(processes)}; {how}")
-
 
 async def is_free(seen: Seen, disks: set[Number], seconds: float, asking: Unkilled) -> exclusive.Answer:
     wanted = {number for disk in disks for number in to_open(disk)}
@@ -228,21 +178,3 @@ async def why_in_use(seen: Seen, asking: Unkilled, patience: float) -> str:
     if answer.free or (not answer.held and seen.last is None):
         return ""
     return (await asyncio.to_thread(who_has, seen, disks, answer)).why
-
-
-async def _until_gone(users: list[Process], until: float, pause: float) -> None:
-    """Wait until none of them is there, or the time has come; a moment in any case."""
-    clock = asyncio.get_running_loop().time
-    await asyncio.sleep(max(0.0, min(pause, until - clock())))
-    while clock() < until and any(still_there(process) for process in users):  # noqa: ASYNC110 - others end
-        await asyncio.sleep(PAUSE)
-
-
-def named(users: list[Process]) -> str:
-    if not users:
-        return "no process uses it: look for an NFS export, a swap file or a loop device on it"
-    return f"used by {listed(users)}"
-
-
-def listed(processes: list[Process]) -> str:
-    return first_few(processes, NAMED)
