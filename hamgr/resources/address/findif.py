@@ -1,6 +1,6 @@
 """Where an address belongs: on the interface whose network holds it, with the prefix of that network.
 
-Heartbeat's findif did this; unlike it, nothing is guessed: an address that no network holds is an error.
+An address that no network holds is an error, unless `by_route` asks for what Heartbeat's findif did: follow the routes.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable
 
-from hamgr.machine.network import Card, Held, IPAddress, IPInterface
+from hamgr.machine.network import Card, Held, IPAddress, IPInterface, Route
 from hamgr.resources.resource import ResourceError
 
 
@@ -56,6 +56,13 @@ def place(
     # The longest prefix, as routes are chosen; of two cards in one network the one that works, then the first.
     length, card = max(around, key=lambda found: (found[0], found[1].carrier, -found[1].index))
     return card, ipaddress.ip_interface((address, length if prefixlen is None else prefixlen))
+
+
+def routed(routes: Iterable[Route], cards: Iterable[Card]) -> Card | None:
+    """The interface of the best of these routes, as the kernel chooses it."""
+    by_index = {card.index: card for card in cards if not card.loopback}
+    usable = [route for route in routes if route.index in by_index]
+    return by_index[max(usable, key=lambda route: (route.to.prefixlen, -route.metric)).index] if usable else None
 
 
 def _usual(address: IPAddress) -> int:

@@ -61,6 +61,11 @@ def _warnings_here(options: Mapping[str, OptionValue]) -> Iterable[tuple[str, st
     if isinstance(interface, str) and interface not in here:
         text = f"{interface} is not here (there is {', '.join(sorted(here))}): until it comes the group can't run here"
         yield "interface", text
+    elif "address" in options and (interface is None or "/" not in str(options["address"])):
+        from hamgr.resources.address.placer import why_no_place
+
+        if why := why_no_place(options):
+            yield "address", f"the group can't start here, because {why}"
 
 
 def _build(config: ResourceConfig, surroundings: Surroundings) -> Resource:
@@ -73,6 +78,7 @@ KIND = ResourceKind(
     (
         Option("address", str, required=True, check=_check_address),
         Option("interface", str, check=check_interface),
+        Option("by_route", bool),
         Option("conflict", str, default=REFUSE, check=_check_conflict),
         Option("probe", float, default=0.010, check=_check_probe),
         Option("announcements", int, default=5, check=_check_count),

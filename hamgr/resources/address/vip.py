@@ -19,8 +19,9 @@ from hamgr.machine.spawn import our_turn
 from hamgr.resources.address import changes
 from hamgr.resources.address.conflict import REFUSE
 from hamgr.resources.address.conflict_probe import who_answers
-from hamgr.resources.address.findif import parse, place
+from hamgr.resources.address.findif import parse
 from hamgr.resources.address.neighbours import Neighbours
+from hamgr.resources.address.placer import Placer
 from hamgr.resources.address.precedence import step_behind
 from hamgr.resources.address.source import SourceRoutes
 from hamgr.resources.address.upkeep import Habits, Keeper
@@ -45,8 +46,9 @@ class Vip:
     def __init__(self, config: ResourceConfig, surroundings: Surroundings) -> None:
         options = config.options
         self._name = config.name
-        self._address, self._prefixlen = parse(str(options["address"]))
+        self._address, _ = parse(str(options["address"]))
         self._interface = str(options.get("interface", ""))
+        self._placer = Placer(options, self._changed)
         self._probe = float(str(options.get("probe", 0.010)))
         self._refuse = options.get("conflict", REFUSE) == REFUSE
         self._label = str(options.get("label", ""))
@@ -111,7 +113,7 @@ class Vip:
 
     def _place(self) -> tuple[Card, IPInterface]:
         kernel, _ = self._open()
-        return place(self._address, self._prefixlen, self._interface, kernel.cards(), kernel.everything())
+        return self._placer.place(kernel)
 
     def emergency(self) -> list[orders.Order]:
         return [orders.address(str(self._address))]
@@ -270,6 +272,7 @@ class Vip:
         return f"connections to {shown} have another source address than {self._address}" if missing else ""
 
     async def close(self) -> None:
+        self._placer.close()
         if self._kernel is not None and self._keeper is not None:
             self._keeper.end()
             self._kernel.unwatch(self._address, self._changed)

@@ -101,6 +101,23 @@ def test_an_address_takes_the_prefix_of_its_interfaces_network(net: Net) -> None
     assert net.places("a", "192.0.2.100") == [("eth0", 24)]
 
 
+def test_by_route_an_address_of_another_network_goes_where_the_best_route_leads(net: Net) -> None:
+    net.card("a", "eth1")
+    net.ip("a", "route", "replace", "default", "dev", "eth0")
+    net.ip("a", "route", "add", "10.8.0.0/16", "dev", "eth1")
+    assert net.vip("a", "10.9.9.9/24", "start", interface=None)[0].startswith("error: no interface has")
+    for address, interface in (("10.9.9.9", "eth0"), ("10.8.8.8", "eth1")):
+        assert net.vip("a", f"{address}/24", "start", "status", interface=None, by_route=True) == ["done", "running"]
+        assert net.places("a", address) == [(interface, 24)]
+
+
+def test_by_route_an_address_does_not_leave_an_interface_that_lost_its_network(net: Net) -> None:
+    net.card("a", "eth1")
+    net.ip("a", "route", "replace", "default", "dev", "eth1")
+    words = ("start", "stop", "ip address flush dev eth0", "start")
+    assert net.vip("a", "192.0.2.100/24", *words, interface=None, by_route=True)[-1].startswith("error: no interface")
+
+
 def test_an_address_that_no_network_holds_says_what_to_add(net: Net) -> None:
     assert net.vip("a", "10.9.9.9", "start", "status", "stop", interface=None) == [
         'error: no interface has a network that holds 10.9.9.9: name one, as interface = "eth0",'
