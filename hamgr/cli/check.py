@@ -22,7 +22,7 @@ def check(args: argparse.Namespace) -> int:
 
             if problems := node_check.mistakes(loaded.config, loaded.node):
                 raise ConfigError(tuple(map(loaded.located, problems)))
-            hurts += node_check.warnings(loaded.config, loaded.node)
+            hurts += map(loaded.located_warning, node_check.warnings(loaded.config, loaded.node))
     except ConfigError as error:
         mistakes = error.problems
     else:

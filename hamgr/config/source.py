@@ -6,6 +6,7 @@ import socket
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TypeVar
 
 from hamgr.config import toml
 from hamgr.config.advice.warnings import warnings
@@ -13,9 +14,11 @@ from hamgr.config.kinds import Kinds
 from hamgr.config.model import DEFAULT_ADMIN_SOCKET, Config
 from hamgr.config.problems import ConfigWarning, Problem
 
+_Message = TypeVar("_Message", Problem, ConfigWarning)
 
-def _as_it_is(problem: Problem) -> Problem:
-    return problem
+
+def _as_it_is(message: _Message) -> _Message:
+    return message
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,18 +26,19 @@ class Loaded:
     """node: who this machine is in it; a name that the configuration does not know when it is none of the nodes.
 
     notes: what Heartbeat's files say and hamgr does not do, or does differently. located: puts a mistake that is found
-    later at the line that it comes from.
+    later at the line that it comes from; located_warning does that for a warning.
     """
 
     config: Config
     node: str
     notes: tuple[ConfigWarning, ...] = ()
     located: Callable[[Problem], Problem] = _as_it_is
+    located_warning: Callable[[ConfigWarning], ConfigWarning] = _as_it_is
 
     @property
     def warnings(self) -> list[ConfigWarning]:
         """Those of the files' translation, then those of the configuration."""
-        return [*self.notes, *warnings(self.config)]
+        return [*self.notes, *map(self.located_warning, warnings(self.config))]
 
 
 def load(path: Path, kinds: Kinds | None, node: str = "") -> Loaded:
@@ -50,7 +54,7 @@ def load(path: Path, kinds: Kinds | None, node: str = "") -> Loaded:
     from hamgr.config.linuxha.this_machine import this_machine
 
     config, draft = config_of(path, this_machine(node), kinds)
-    return Loaded(config, this_node(config, node), tuple(draft.notes), draft.located)
+    return Loaded(config, this_node(config, node), tuple(draft.notes), draft.located, draft.located_warning)
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,17 +8,16 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hamgr.config.linuxha.draft import Draft, nowhere
-from hamgr.config.linuxha.lines import Line, read
+from hamgr.config.linuxha.lines import LATIN1_SPACE, Line, read
 from hamgr.config.problems import ConfigError
+from hamgr.machine.text import as_latin1, odd_sign, plain
 
 HIGHEST_NUMBER = 15
 METHODS = ("sha1", "md5", "crc")
 
 _WEAK = {
-    "crc": "crc protects from noise, not from people: without a secret, everybody who reaches the network can speak as "
-    "a node. Replace it by `sha1 SECRET`, on all nodes",
-    "md5": "md5 is broken as a hash. hamgr seals with HMAC-SHA-256 and a key that it derives from the secret, so only "
-    "the secret's length counts: make it 20 random characters or more",
+    "crc": "crc has no secret, so anybody on the network can pose as a node. Use `sha1 SECRET` on all nodes",
+    "md5": "md5 is broken, so hamgr signs with HMAC-SHA-256 instead. Use a secret of at least 20 random characters",
 }
 
 
@@ -49,7 +48,7 @@ def entries(text: str) -> tuple[tuple[Entry, ...], int]:
     active: tuple[int, int] | None = None
     for number, line in enumerate(text.split("\n"), 1):
         # Words behind the secret are none of it, in Heartbeat either.
-        words = line.split(None, 3)
+        words = _words(line)
         if not words or words[0].startswith("#"):
             continue
         if words[0] == "auth":
@@ -66,6 +65,12 @@ def entries(text: str) -> tuple[tuple[Entry, ...], int]:
     if active[1] not in found:
         raise AuthkeysError(active[0], f"auth {active[1]}, but no key {active[1]}", "a key that the file has")
     return tuple(found.values()), active[1]
+
+
+def _words(line: str) -> list[str]:
+    """The secret keeps every byte, because the other nodes derive their key from the same bytes."""
+    words = re.split(rf"[\s{LATIN1_SPACE}]+", line.lstrip().lstrip(LATIN1_SPACE), maxsplit=2)
+    return [*filter(None, map(plain, words[:2])), *"".join(words[2:]).split()]
 
 
 def _entry(line: int, number: int, words: list[str]) -> Entry:
@@ -109,6 +114,10 @@ def check(draft: Draft, file: Path) -> None:
         draft.wrong(Line(file, error.line, "authkeys") if error.line else here, error.found, error.allowed)
         return
     for key in keys:
+        if not key.secret.isascii():
+            sign, _ = odd_sign(as_latin1(key.secret)) or ("a character that is not ASCII", "")
+            text = f"the secret has {sign}. All nodes need the same bytes, so copy the file and do not type it again"
+            draft.note(Line(file, key.line, f"{key.number} {key.method}"), text)
         if key.method in _WEAK:
-            signs = "" if key.number == active else " (this key does not sign, but is believed)"
+            signs = "" if key.number == active else " (this key does not sign, but hamgr accepts it)"
             draft.note(Line(file, key.line, f"{key.number} {key.method}"), _WEAK[key.method] + signs)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import copy
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +12,7 @@ from hamgr.config import toml
 from hamgr.config.addresses import free_name
 from hamgr.config.durations import show
 from hamgr.config.kinds import Kinds
-from hamgr.config.linuxha import authkeys, directives, haresources, media, stonith, unicast
+from hamgr.config.linuxha import authkeys, directives, haresources, media, stonith, times, unicast
 from hamgr.config.linuxha.draft import Draft, nowhere
 from hamgr.config.linuxha.lines import Line, joined_lines_of, lines_of
 from hamgr.config.linuxha.reading import Medium, Reading
@@ -35,9 +36,6 @@ _MISSING = {
 }
 """What the tables' reader misses, in the words of ha.cf."""
 
-KEEPALIVE, DEADTIME = 1.0, 30.0
-"""Seconds: Heartbeat's own defaults."""
-
 SHORTEST_WATCHDOG = 2
 """Seconds, whole as the kernel counts them: it is fed four times in that."""
 
@@ -50,10 +48,7 @@ def config_of(directory: Path, here: Here, kinds: Kinds | None = None) -> tuple[
     try:
         config = toml.build(directory, draft.tables, kinds, _digest(draft))
     except ConfigError as error:
-        # A link that was left out because of a mistake is missed by the tables' reader too.
-        told = {one.key for one in (*draft.problems, *draft.waiting)}
-        left_out = any(key.endswith(f"({way})") for key in told for way in media.WAYS)
-        problems += [draft.located(one) for one in error.problems if not (one.key == "link" and left_out)]
+        problems += [draft.located(one) for one in error.problems if not _only_follows(draft, one)]
     if problems:
         found = [
             Problem(directory / HA_CF, one.key, one.found, _MISSING.get(one.key, one.allowed))
@@ -67,10 +62,38 @@ def config_of(directory: Path, here: Here, kinds: Kinds | None = None) -> tuple[
     return config, draft
 
 
+def _only_follows(draft: Draft, problem: Problem) -> bool:
+    """Whether the tables' reader has found only a consequence of another mistake, which is reported."""
+    told = {(one.file, one.key) for one in (*draft.problems, *draft.waiting)}
+    too_few = len(draft.tables.get("node", ())) < MIN_NODES
+    if problem.key == "link":
+        return any(key.endswith(f"({way})") for _, key in told for way in media.WAYS) or (too_few and draft.has_media)
+    at = draft.located(problem)
+    return (at.file, at.key) in told or (too_few and problem.key.endswith(".nodes"))
+
+
 def _digest(draft: Draft) -> str:
-    """Of what the files mean: each node's own may name the others alone, and mean the same."""
-    order = [*draft.tables.get("node", {})]
-    return toml.digest(json.dumps([order, draft.tables], sort_keys=True, default=str).encode())
+    """Of what the files mean: each node's own may name the others alone, and mean the same.
+
+    Nodes of version 0.1.0 must come to the same digest, so it leaves out the details that they do not read.
+    """
+    tables = copy.deepcopy(draft.tables)
+    for group in _from_lines(draft, tables, "group", "resource"):
+        for resource in group["resource"]:
+            resource.pop("label", None)
+            resource.pop("by_route", None)
+    for device in _from_lines(draft, tables, "fence", "options.positional"):
+        if "positional" in device.get("options", ()):
+            device["options"]["positional"] = " ".join(device["options"]["positional"].split())
+    return toml.digest(json.dumps([[*tables.get("node", {})], tables], sort_keys=True, default=str).encode())
+
+
+def _from_lines(draft: Draft, tables: dict[str, Any], kind: str, key: str) -> Iterator[dict[str, Any]]:
+    """The tables of a kind whose `key` does not come from hamgr.toml."""
+    for name, table in tables[kind].items() if isinstance(tables.get(kind), dict) else ():
+        line = draft.origin(f"{key_of(kind, name)}.{key}")
+        if line is not None and line.number:
+            yield table
 
 
 def draft_of(directory: Path, here: Here) -> Draft:
@@ -80,19 +103,21 @@ def draft_of(directory: Path, here: Here) -> Draft:
     _put_cluster(reading)
     for line in lines_of(directory / HA_CF):
         directives.take(reading, line)
-    _put_timing(reading)
+    times.put(reading)
     _put_nodes(reading)
     _put_watchdogs(reading)
     _put_links(reading)
     media.put_pings(reading)
-    stonith.put_devices(reading)
+    if reading.nodes:
+        stonith.put_devices(reading)
     if reading.auto_failback is None:
-        text = "not given: a group goes home when its node is back, as with `auto_failback on`"
+        text = "not given, so it is on: a group returns to its preferred node when that node is back"
         reading.note(nowhere(directory / HA_CF, "auto_failback"), text)
     haresources.put_groups(reading, list(joined_lines_of(directory / HARESOURCES)))
     authkeys.check(draft, directory / AUTHKEYS)
     if (directory / MORE).exists():
         _add(draft, directory / MORE)
+    times.drop_useless_warntime(reading)
     return draft
 
 
@@ -110,18 +135,6 @@ def _keys(reading: Reading) -> Path:
     return (reading.directory / AUTHKEYS).absolute()
 
 
-def _put_timing(reading: Reading) -> None:
-    times = reading.times
-    default = nowhere(reading.directory / HA_CF, "default")
-    keepalive = times.get("keepalive", (KEEPALIVE, default))
-    deadtime = times.get("deadtime", (DEADTIME, default))
-    warntime = times.get("warntime", (deadtime[0] / 2, deadtime[1]))
-    initdead = times.get("initdead", (2 * deadtime[0], deadtime[1]))
-    found = {"keepalive": keepalive, "warntime": warntime, "deadtime": deadtime, "initdead": initdead}
-    for name, (seconds, line) in found.items():
-        reading.draft.put(line, "timing", name, value=show(seconds))
-
-
 def _put_nodes(reading: Reading) -> None:
     for node, line in reading.nodes.items():
         reading.draft.put(line, "node", node, value={})
@@ -132,15 +145,16 @@ def _put_watchdogs(reading: Reading) -> None:
     if reading.watchdog is None:
         return
     device, line = reading.watchdog
-    deadtime, _ = reading.times.get("deadtime", (DEADTIME, line))
+    deadtime, _ = reading.times.get("deadtime", (times.DEADTIME, line))
     timeout = show(float(max(SHORTEST_WATCHDOG, int(deadtime))))
     for node in reading.nodes:
         reading.draft.put(line, "node", node, "watchdog", value=device)
         reading.draft.put(line, "node", node, "watchdog_timeout", value=timeout)
-    reading.note(line, f"its time-out is {timeout} (Heartbeat had none of its own); until it is fed no group runs here")
+    reading.note(line, f"its time-out is {timeout}. A node runs groups only while hamgr can feed its watchdog")
 
 
 def _put_links(reading: Reading) -> None:
+    reading.draft.has_media = bool(reading.media)
     for medium in reading.media:
         if medium.kind == "udp":
             for table in unicast.addresses(reading, medium):
@@ -148,8 +162,8 @@ def _put_links(reading: Reading) -> None:
         elif medium.kind == "serial" and len(reading.nodes) > 2:
             reading.note(
                 medium.line,
-                "left out: with more than two nodes hamgr must be told which two a cable joins: [link.NAME] with nodes "
-                f"= [...] in {reading.directory / MORE} (docs/links.md)",
+                "left out: with more than two nodes, hamgr must know which two the cable joins. Add [link.NAME] with "
+                f"nodes = [...] to {reading.directory / MORE} (docs/links.md)",
             )
         else:
             reading.draft.put(medium.line, "link", _free_link(reading, medium), value=_table(medium))
@@ -157,6 +171,8 @@ def _put_links(reading: Reading) -> None:
 
 def _put_unicast(reading: Reading, medium: Medium, addresses: dict[str, str]) -> None:
     name = _free_link(reading, medium)
+    if len(addresses) < MIN_NODES:
+        return  # its name stays taken: other nodes have this link, and later links need the same names everywhere
     table = _table(medium)
     if len(addresses) < len(reading.nodes):
         table["nodes"] = [node for node in reading.nodes if node in addresses]
@@ -171,7 +187,9 @@ def _table(medium: Medium) -> dict[str, Any]:
 
 def _free_link(reading: Reading, medium: Medium) -> str:
     """The device's name, so that `cl_status hblinkstatus NODE eth1` goes on."""
-    return free_name(table_name(medium.device, medium.kind), reading.draft.tables.get("link", {}))
+    name = free_name(table_name(medium.device, medium.kind), reading.link_names)
+    reading.link_names.add(name)
+    return name
 
 
 def _add(draft: Draft, file: Path) -> None:

@@ -6,31 +6,44 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 
 from hamgr.config.addresses import HIGHEST_PORT, check_name, check_node_name
-from hamgr.config.linuxha import media, values
+from hamgr.config.linuxha import media, times, values
 from hamgr.config.linuxha.lines import Line
 from hamgr.config.linuxha.reading import Reading
-from hamgr.config.problems import describe
+from hamgr.config.problems import ConfigError, Problem, describe
 from hamgr.config.table import did_you_mean
 from hamgr.config.tables.links import BAUD_RATES
 from hamgr.config.toml import HIGHEST_PRIORITY
-from hamgr.core.cluster import MIN_DURATION
+from hamgr.core.cluster import MAX_NODES
 
 Handler = Callable[[Reading, Line], None]
+
+_PINGS = "hamgr itself moves groups to the node that reaches more ping targets"
+_CLIENTS = {
+    "ipfail": _PINGS,
+    "pingd": _PINGS,
+    "dopd": "use hamgr-drbd-fence as DRBD's fence-peer handler, in place of drbd-peer-outdater (docs/drbd.md)",
+    "ifcheckd": "hamgr watches its links itself, and `hamgr links` shows them",
+    "hbagent": "it works only with Heartbeat. For monitoring, use `hamgr status --check`",
+    **dict.fromkeys(
+        ("ccm", "cib", "crmd", "attrd", "lrmd", "stonithd", "mgmtd"), "it works only with Heartbeat and Pacemaker"
+    ),
+}
+"""Programs that end when they can't sign on to Heartbeat, and what replaces them."""
 
 
 def take(reading: Reading, line: Line) -> None:
     """Let a line have its effect, or note what is wrong with it."""
+    if not reading.draft.can_read(line):
+        return
     handler = DIRECTIVES.get(line.word)
     if handler is None:
         allowed = "a directive of ha.cf(5)" + did_you_mean(line.word, DIRECTIVES)
         reading.draft.wrong(line, describe(line.word), allowed)
         return
     try:
-        if not line.is_readable:
-            raise ValueError("text in UTF-8 without control characters")
         handler(reading, line)
     except ValueError as error:
-        reading.draft.wrong(line, describe(line.rest), str(error))
+        reading.draft.wrong(line, describe(line.public_rest), str(error))
 
 
 def _word(line: Line, allowed: str) -> str:
@@ -45,16 +58,12 @@ def _node(reading: Reading, line: Line) -> None:
         raise ValueError("the names of nodes")
     for word in line.words:
         name = word.lower()  # as Heartbeat does
+        if name not in reading.nodes and len(reading.nodes) == MAX_NODES:
+            raise ConfigError((Problem(line.file, line.key, f"more than {MAX_NODES} nodes", f"up to {MAX_NODES}"),))
         if allowed := check_node_name(name):
-            raise ValueError(allowed)
+            reading.wrong(line, describe(word), allowed)
+        # Also a wrong name: else each line that uses it would be a mistake too.
         reading.nodes.setdefault(name, line)
-
-
-def _time(reading: Reading, line: Line) -> None:
-    found = values.seconds(line.rest)
-    if found < MIN_DURATION:
-        raise ValueError("a time from 10ms up")
-    reading.times[line.word] = (found, line)
 
 
 def _auto_failback(reading: Reading, line: Line) -> None:
@@ -63,8 +72,7 @@ def _auto_failback(reading: Reading, line: Line) -> None:
         reading.auto_failback = True
         reading.note(
             line,
-            "legacy let a returning node start its groups without asking who had them; in hamgr it means `on`: a group "
-            "goes home after the other node has released it",
+            "hamgr treats legacy as `on`: a group returns to its preferred node after the other node has stopped it",
         )
         return
     try:
@@ -89,8 +97,12 @@ def _cluster(reading: Reading, line: Line) -> None:
 
 def _udpport(reading: Reading, line: Line) -> None:
     reading.port = values.number(_word(line, "a port"), 1, HIGHEST_PORT)
-    if any(medium.kind in ("udp", "broadcast") for medium in reading.media):
-        reading.note(line, "holds for the links after this line; those before it keep their port")
+    for medium in reading.media:
+        if medium.kind in ("udp", "broadcast") and (port := medium.table["port"]) != reading.port:
+            reading.note(
+                line, f"applies only to the links after this line; line {medium.line.number} keeps port {port}"
+            )
+            break
 
 
 def _baud(reading: Reading, line: Line) -> None:
@@ -129,27 +141,26 @@ def _crm(reading: Reading, line: Line) -> None:
     word = _word(line, "off")
     if word.lower() not in ("off", "no", "false", "n", "0"):
         raise ValueError(
-            "off: hamgr has a manager of its own and runs the groups of haresources; what Pacemaker runs must be "
-            "written as groups first, in haresources or in a hamgr.toml (docs/resources.md)"
+            "off: hamgr does not run Pacemaker. Write Pacemaker's resources as groups, in haresources or in a "
+            "hamgr.toml (docs/pacemaker.md)"
         )
 
 
 def _autojoin(reading: Reading, line: Line) -> None:
     if _word(line, "none, other or any").lower() != "none":
-        reading.note(line, "in hamgr nobody joins who is not named: give every node a `node` line")
+        reading.note(line, "ignored: nodes can't join by themselves. Give every node a `node` line")
 
 
 def _respawn(reading: Reading, line: Line) -> None:
     words = line.rest.split()
     if len(words) < 2:
         raise ValueError("a user and the path of a program")
-    if words[1].rpartition("/")[2] == "ipfail":
-        reading.ipfail = True
-        reading.note(line, "not needed: hamgr itself moves groups to the node that reaches more ping targets")
-        return
-    reading.note(
-        line, f"hamgr starts no programs beside the groups: make {words[1]} a systemd unit with Restart=always"
-    )
+    program = words[1].rpartition("/")[2]
+    reading.ipfail |= program in ("ipfail", "pingd")
+    if program in _CLIENTS:
+        reading.note(line, f"not needed: {_CLIENTS[program]}")
+    else:
+        reading.note(line, f"ignored: hamgr does not start {words[1]}. Run it as a systemd unit with Restart=always")
 
 
 def _watchdog(reading: Reading, line: Line) -> None:
@@ -171,19 +182,19 @@ def _ignored(why: str) -> Handler:
     return take
 
 
-_OWN_PROTOCOL = "hamgr's messages have a form of their own (docs/protocol.md)"
+_OWN_PROTOCOL = "hamgr has its own message format (docs/protocol.md)"
 _OWN_LOG = "hamgrd needs no logging daemon: it writes to standard error (the journal), logfile and logfacility itself"
-_ONLY_PACEMAKER = "it was for Pacemaker, and hamgr has a manager of its own"
+_ONLY_PACEMAKER = "only Pacemaker used it"
 
 DIRECTIVES: Mapping[str, Handler] = MappingProxyType(
     {
         "node": _node,
         "cluster": _cluster,
-        "keepalive": _time,
-        "deadtime": _time,
-        "warntime": _time,
-        "initdead": _time,
-        "deadping": _time,
+        "keepalive": times.take,
+        "deadtime": times.take,
+        "warntime": times.take,
+        "initdead": times.take,
+        "deadping": times.take,
         "auto_failback": _auto_failback,
         "nice_failback": _nice_failback,
         "udpport": _udpport,
@@ -207,32 +218,32 @@ DIRECTIVES: Mapping[str, Handler] = MappingProxyType(
         "autojoin": _autojoin,
         "respawn": _respawn,
         "watchdog": _watchdog,
-        "hbaping": _ignored("a Fibre Channel card can't be asked; give hamgr addresses to ping"),
-        "quorum_server": _ignored("a third machine has a vote as [arbiter] of hamgr.toml (docs/arbiter.md)"),
-        "apiauth": _ignored("who may speak to hamgrd is decided by the permissions of its admin socket"),
+        "hbaping": _ignored("hamgr can't ping a Fibre Channel card. Use `ping ADDRESS`"),
+        "quorum_server": _ignored("to give a third machine a vote, add [arbiter] to hamgr.toml (docs/arbiter.md)"),
+        "apiauth": _ignored("the permissions of the admin socket control access to hamgrd"),
         "logfile": _logfile,
         "logfacility": _logfacility,
-        "debugfile": _ignored("`hamgrd --debug` logs more, to where the log goes"),
+        "debugfile": _ignored("`hamgrd --debug` writes debug messages to the normal log"),
         "use_logd": _ignored(_OWN_LOG),
         "conn_logd_time": _ignored(_OWN_LOG),
         "syslogmsgfmt": _ignored(_OWN_LOG),
         "debug": _ignored("`hamgrd --debug` logs more"),
         "log_badpack": _ignored("refused frames are always counted and logged: `hamgr links`"),
-        "hbgenmethod": _ignored("a daemon's life is numbered in its state directory, which must be kept"),
+        "hbgenmethod": _ignored("hamgrd counts its starts in its state directory. Keep that directory"),
         "uuidfrom": _ignored("a node is known by its name"),
         "hopfudge": _ignored("no message is passed on from link to link"),
         "msgfmt": _ignored(_OWN_PROTOCOL),
         "compression": _ignored(_OWN_PROTOCOL),
         "compression_threshold": _ignored(_OWN_PROTOCOL),
         "traditional_compression": _ignored(_OWN_PROTOCOL),
-        "max_rexmit_delay": _ignored("what is lost is asked for again without a delay that one could set"),
+        "max_rexmit_delay": _ignored("hamgr sends lost messages again by itself"),
         "hbversion": _ignored(_OWN_PROTOCOL),
         "normalpoll": _ignored("hamgrd wakes up when there is something to do"),
         "memreserve": _ignored("with `realtime on` all memory of hamgrd is locked"),
         "coredumps": _ignored("systemd and ulimit decide about core dumps"),
         "coreroot": _ignored("systemd and ulimit decide about core dumps"),
         "use_apphbd": _ignored("systemd watches hamgrd"),
-        "env": _ignored("hamgrd's own environment is that of its systemd unit (Environment=)"),
+        "env": _ignored("set variables with Environment= in hamgrd.service"),
         "crm_daemon_dir": _ignored(_ONLY_PACEMAKER),
         "crmd_spawns_pengine": _ignored(_ONLY_PACEMAKER),
         "record_config_changes": _ignored(_ONLY_PACEMAKER),

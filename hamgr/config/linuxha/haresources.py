@@ -18,7 +18,12 @@ _SCRIPT_TIMEOUT = "2min"
 """For scripts that Heartbeat let take for ever."""
 
 _IPV4 = re.compile(r"[0-9]+(\.[0-9]+){3}(/.*)?", re.ASCII)
+_PREFIX = re.compile(r"[0-9]+|255\.[0-9.]+")
 _VIPS = ("IPaddr", "IPaddr2", "IPv6addr", "IPaddr6addr")
+_MOUNTS = ("filesystem", "bind")
+_LONGEST_LABEL = 15
+"""Bytes (IFNAMSIZ)."""
+
 _CARRIERS = (
     "drbddisk",
     "drbdupper",
@@ -37,10 +42,8 @@ _CARRIERS = (
 def put_groups(reading: Reading, lines: list[Line]) -> None:
     """All groups. Notes every mistake."""
     found = []
-    for line in lines:
+    for line in filter(reading.draft.can_read, lines):
         try:
-            if not line.is_readable:
-                raise ValueError("text in UTF-8 without control characters")
             _check_node(reading, line.word)
             found.append((line, _resources(reading, line)))
         except ValueError as error:
@@ -52,15 +55,15 @@ def put_groups(reading: Reading, lines: list[Line]) -> None:
 
 
 def _check_node(reading: Reading, word: str) -> None:
-    if word.lower() not in reading.nodes:
-        allowed = f"a node of ha.cf in front: {either(reading.nodes)}" if reading.nodes else "a node of ha.cf in front"
+    if reading.nodes and word.lower() not in reading.nodes:
+        allowed = f"a node of ha.cf as the first word: {either(reading.nodes)}"
         raise ValueError(allowed + did_you_mean(word.lower(), reading.nodes))
 
 
 def _put(reading: Reading, line: Line, resources: list[dict[str, Any]]) -> None:
     if not resources:
         return
-    name = free_name(_group_name(resources), (*SELECTIONS, *reading.draft.tables.get("group", {})))
+    name = free_name(_group_name(resources), {*SELECTIONS, *reading.draft.tables.get("group", {})})
     home = line.word.lower()
     nodes = [home, *(node for node in reading.nodes if node != home)]
     reading.draft.put(line, "group", name, value={"nodes": nodes})
@@ -79,14 +82,14 @@ def _group_name(resources: list[dict[str, Any]]) -> str:
     scripts = [str(one["script"]).rpartition("/")[2] for one in resources if one["kind"] == "heartbeat"]
     services = [script for script in scripts if script not in _CARRIERS]
     addresses = [f"ip-{_plain(one)}" for one in resources if one["kind"] == "vip"]
-    directories = [one["directory"].rpartition("/")[2] for one in resources if one["kind"] == "filesystem"]
+    directories = [one["directory"].rpartition("/")[2] for one in resources if one["kind"] in _MOUNTS]
     return next((table_name(word, "group") for word in (*services, *addresses, *directories, *scripts)), "group")
 
 
 def _resources(reading: Reading, line: Line) -> list[dict[str, Any]]:
     words = line.rest.split()
     if not words:
-        raise ValueError("a node and the resources that it prefers to run")
+        raise ValueError("a node followed by its resources")
     return [_resource(reading, line, word) for word in words]
 
 
@@ -112,35 +115,58 @@ def _timeouts() -> dict[str, str]:
 
 
 def _file_system(word: str, args: list[str]) -> dict[str, Any]:
-    if not 2 <= len(args) <= 4 or not all(args):
+    if not 2 <= len(args) <= 4 or not all(args[:2]):
         raise ValueError(f"Filesystem::DEVICE::DIRECTORY[::TYPE[::OPTIONS]] in place of {describe(word)}")
     # As its script has it: -L and -U are mount's options for a label and a UUID.
     args[0] = re.sub(r"^-([LU])", lambda option: {"L": "LABEL=", "U": "UUID="}[option[1]], args[0])
     keys = ("device", "directory", "fstype", "options")
-    return {"kind": "filesystem", **dict(zip(keys, args, strict=False)), **_timeouts()}
+    given = {key: value for key, value in zip(keys, args, strict=False) if value}
+    options = given.get("options", "").split(",")
+    if not {"bind", "rbind"} & {*options, given.get("fstype")}:
+        return {"kind": "filesystem", **given, **_timeouts()}
+    table = {"kind": "bind", "source": args[0], "directory": args[1]}
+    options += ["rbind"] if given.get("fstype") == "rbind" else []
+    if others := [option for option in options if option not in ("", "bind")]:
+        table["options"] = ",".join(others)
+    return {**table, **_timeouts()}
 
 
 def _vip(reading: Reading, line: Line, word: str, more: list[str]) -> dict[str, Any]:
     """ADDRESS[/PREFIX[/INTERFACE[/BROADCAST]]], or ADDRESS/PREFIX/BROADCAST, as Heartbeat's IPaddr."""
-    address, *rest = word.split("/")
+    address, *rest = re.split("/+", word.rstrip("/"))  # Heartbeat's scripts skip any number of slashes
     if allowed := check_address(address):
         raise ValueError(f"{allowed} in place of {describe(address)}")
-    prefix = rest.pop(0) if rest else ""
+    no_prefix = not rest or (word.startswith(f"{address}//") and not _PREFIX.fullmatch(rest[0]))
+    prefix = "" if no_prefix else rest.pop(0)
     interface = rest.pop(0) if rest and check_address(rest[0]) else ""
     sent_to = rest.pop(0) if rest else ""
     if rest or more or (sent_to and check_address(sent_to)):
         raise ValueError(f"ADDRESS/PREFIX/INTERFACE/BROADCAST in place of {describe(word)}")
-    table = {"kind": "vip", "address": normal(address) + (f"/{_prefix(address, prefix)}" if prefix else "")}
+    whole = normal(address) + (f"/{_prefix(address, prefix)}" if prefix else "")
+    table: dict[str, Any] = {"kind": "vip", "address": whole}
     if interface:
-        # "eth0:0" was how addresses were told apart once; the address is added to eth0 all the same.
-        table["interface"] = interface.partition(":")[0]
-        if allowed := check_interface(table["interface"]):
-            raise ValueError(f"{allowed} in place of {describe(interface)}")
+        table |= _interface(reading, line, interface, address)
+    elif prefix:
+        table["by_route"] = True
     if sent_to and not (prefix and str(ipaddress.ip_interface(table["address"]).network[-1]) == sent_to):
         if ":" in sent_to or ":" in address:
             raise ValueError(f"no BROADCAST with IPv6 in place of {describe(word)}")
         table["broadcast"] = sent_to
     return table
+
+
+def _interface(reading: Reading, line: Line, word: str, address: str) -> dict[str, str]:
+    """The keys of "eth0", or of "eth0:web"."""
+    interface, _, label = word.partition(":")
+    if allowed := check_interface(interface):
+        raise ValueError(f"{allowed} in place of {describe(word)}")
+    if label and ":" in address:
+        reading.note(line, f"the label {word} is ignored: IPv6 addresses have no labels")
+    elif label and len(word.encode()) > _LONGEST_LABEL:
+        reading.note(line, f"the label {word} is ignored: Linux allows {_LONGEST_LABEL} characters")
+    elif label:
+        return {"interface": interface, "label": word}
+    return {"interface": interface}
 
 
 def _prefix(address: str, word: str) -> int:

@@ -12,9 +12,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hamgr.config.problems import ConfigError, Problem
+from hamgr.machine.text import INVISIBLE, SPACES, TextError, as_latin1, decode_exactly, odd_sign, read_bytes, stray_byte
 
-MOST_BYTES = 1 << 20
-"""Far more than any of these files has."""
+MOST_WORDS = 2_000
+MOST_RESOURCE_WORDS = 10_000
+"""Outside comments, in ha.cf and in haresources. Each link and resource is compared with the others."""
+
+LATIN1_SPACE = "\udca0"
+"""The non-breaking space of a file that is not UTF-8."""
+
+_LONGEST_WORD = 63
+_BLANKS = dict.fromkeys(map(ord, SPACES + LATIN1_SPACE), " ") | dict.fromkeys(map(ord, INVISIBLE), "")
 
 _SEPARATORS = re.compile(r"[,\s]+")
 """Heartbeat takes commas for blanks between the words of ha.cf."""
@@ -32,7 +40,8 @@ class Line:
     @property
     def key(self) -> str:
         """What a message names the line by."""
-        return f"line {self.number} ({self.word})" if self.number else self.word
+        word = "".join(sign if sign.isprintable() else "?" for sign in self.word[:_LONGEST_WORD])
+        return f"line {self.number} ({word})" if self.number else self.word
 
     @property
     def words(self) -> list[str]:
@@ -40,8 +49,25 @@ class Line:
         return [word for word in _SEPARATORS.split(self.rest) if word]
 
     @property
+    def public_rest(self) -> str:
+        """For messages. The parameters of a stonith device may hold a password: HOST and TYPE are enough."""
+        words = self.rest.split(None, 2)
+        return f"{words[0]} {words[1]} ..." if self.word.startswith("stonith") and len(words) > 2 else self.rest
+
+    @property
     def is_readable(self) -> bool:
         return all(word.isprintable() for word in self.text.split())
+
+    @property
+    def odd_sign(self) -> tuple[str, str] | None:
+        """A sign that an editor may have put there, and what was meant. Paths and passwords are never guessed."""
+        words = " ".join(self.text.split())
+        if (sign := odd_sign(as_latin1(words))) or self.is_readable:
+            return sign
+        if stray_byte(words) >= 0:
+            return "a character that is not UTF-8 (Latin-1?)", "text in UTF-8"
+        code = next(ord(sign) for sign in words if not sign.isprintable())
+        return f"the control character U+{code:04X}", "text in UTF-8 without control characters"
 
     @property
     def text(self) -> str:
@@ -49,44 +75,47 @@ class Line:
 
 
 def lines_of(file: Path) -> Iterator[Line]:
-    """The lines of ha.cf."""
-    for number, text in enumerate(read(file).split("\n"), 1):
-        if (line := _line(file, number, text.partition("#")[0])) is not None:
+    """The lines of ha.cf. Raises ConfigError."""
+    for number, text in _without_comments(file, MOST_WORDS):
+        if (line := _line(file, number, text)) is not None:
             yield line
 
 
 def joined_lines_of(file: Path) -> Iterator[Line]:
-    """The lines of haresources: one that ends with a backslash goes on in the next."""
-    begun, kept = 0, ""
-    for number, text in enumerate(read(file).split("\n"), 1):
-        # The comment goes first, as in Heartbeat: a backslash inside of one joins nothing.
-        text = text.partition("#")[0].rstrip()
-        begun = begun or number
-        if text.endswith("\\"):
-            kept += text[:-1]
-            continue
-        if (line := _line(file, begun, kept + text)) is not None:
-            yield line
-        begun, kept = 0, ""
-    if (line := _line(file, begun, kept)) is not None:
+    """The lines of haresources: one that ends with a backslash goes on in the next. Raises ConfigError."""
+    begun, last, kept = 0, 0, ""
+    # The comment goes first, as in Heartbeat: a backslash inside of one joins nothing.
+    for number, text in _without_comments(file, MOST_RESOURCE_WORDS):
+        if kept.endswith("\\") and number == last + 1:
+            kept = kept[:-1] + text
+        else:
+            if (line := _line(file, begun, kept.removesuffix("\\"))) is not None:
+                yield line
+            begun, kept = number, text
+        last = number
+    if (line := _line(file, begun, kept.removesuffix("\\"))) is not None:
         yield line
 
 
-def read(file: Path) -> str:
-    """The text of a file; bytes that are no UTF-8 are kept as surrogates, most of them stand in comments.
+def _without_comments(file: Path, most_words: int) -> Iterator[tuple[int, str]]:
+    """The lines that have words, with their numbers."""
+    words = 0
+    for number, whole in enumerate(read(file).translate(_BLANKS).split("\n"), 1):
+        if text := whole.partition("#")[0].rstrip():
+            words += len(text.split())
+            if words > most_words:
+                allowed = f"up to {most_words} words outside comments"
+                raise ConfigError((Problem(file, f"line {number}", "too many words in the file", allowed),))
+            yield number, text
 
-    Raises ConfigError.
-    """
+
+def read(file: Path) -> str:
+    """The text of a file. Bytes that are not UTF-8 stay as surrogates; most are in comments. Raises ConfigError."""
     try:
-        with file.open("rb") as opened:
-            content = opened.read(MOST_BYTES + 1)
+        return decode_exactly(read_bytes(file), file)
     except OSError as error:
-        raise ConfigError(
-            (Problem(file, "the file", error.strerror or str(error), "a file that can be read"),)
-        ) from None
-    if len(content) > MOST_BYTES:
-        raise ConfigError((Problem(file, "the file", f"more than {MOST_BYTES} bytes", "a file of Heartbeat"),))
-    return content.decode("utf-8", errors="surrogateescape")
+        why = TextError.of(file, error)
+        raise ConfigError((Problem(file, why.where, why.found, why.allowed),)) from None
 
 
 def _line(file: Path, number: int, text: str) -> Line | None:

@@ -103,7 +103,7 @@ def _add(reading: Reading, medium: Medium) -> None:
     """Two links that would get each other's frames are one link to hamgr: the second is left out."""
     for other in reading.media:
         if _same_place(medium, other):
-            text = f"left out: {other.line.word} has {medium.device} already, so it is the same wire again"
+            text = f"left out: {other.line.key} already uses {medium.device} in the same way"
             reading.note(medium.line, text)
             return
     reading.media.append(medium)

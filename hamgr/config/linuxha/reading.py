@@ -34,6 +34,7 @@ class Reading:
     baud: int = DEFAULT_BAUD
     nodes: dict[str, Line] = field(default_factory=dict)
     media: list[Medium] = field(default_factory=list)
+    link_names: set[str] = field(default_factory=set)
     stonith: list[Line] = field(default_factory=list)
     pings: list[Line] = field(default_factory=list)
     times: dict[str, tuple[float, Line]] = field(default_factory=dict)

@@ -12,8 +12,11 @@ from pathlib import Path
 
 from hamgr.config.model import DEFAULT_LINK_PORT
 from hamgr.machine.first_look import has_address
+from hamgr.machine.text import read_text
 
 HOSTS = Path("/etc/hosts")
+_MOST_HOSTS_BYTES = 64 << 20
+"""Lists of blocked sites make the file large."""
 _ANY_PORT = 9
 
 
@@ -53,7 +56,7 @@ def this_machine(node: str) -> Here:
 def _hosts(file: Path) -> dict[str, tuple[str, ...]]:
     """The file of hosts(5); {} when it can't be read."""
     try:
-        text = file.read_text(errors="replace")
+        text = read_text(file, _MOST_HOSTS_BYTES)
     except OSError:
         return {}
     found: dict[str, tuple[str, ...]] = {}

@@ -94,7 +94,7 @@ def _shown(text: str) -> str:
 def _without_equal(notes: list[ConfigWarning]) -> Iterator[str]:
     if not notes:
         return
-    yield from ("", "# What Heartbeat's files say and hamgr does not do, or does differently:")
+    yield from ("", "# hamgr ignores these settings of Heartbeat, or handles them differently:")
     for note in notes:
         yield "#"
         yield from textwrap.wrap(

@@ -18,8 +18,10 @@ LOOPBACK = "lo"
 
 def addresses(reading: Reading, medium: Medium) -> list[dict[str, str]]:
     """A node -> address table for each link that the lines of a medium make: a second one when nodes have two addresses
-    there. Notes what can't be told; then the list is empty."""
+    there. Notes what can't be told; then the list is empty. A table with only one node is no link."""
     nodes = list(reading.nodes)
+    if len(nodes) < MIN_NODES:
+        return []  # the missing nodes are the mistake
     owners = {address: _owner(reading, address) for address, _ in medium.addresses}
     _left_over(reading, owners, medium)
     if unknown := [(address, line) for address, line in medium.addresses if not owners[address]]:
@@ -34,10 +36,17 @@ def addresses(reading: Reading, medium: Medium) -> list[dict[str, str]]:
     if reading.node in of_node and not _complete_own(reading, medium, of_node, layers):
         return []
     found = [{node: own[layer] for node, own in of_node.items() if len(own) > layer} for layer in range(layers)]
-    whole = [table for table in found if len(table) >= MIN_NODES]
-    if len(whole) < len(found):
-        reading.wrong(medium.line, "addresses of one node alone", "an address of each other node of the link")
-    return whole
+    has_link = len(reading.media) > 1 or any(len(table) >= MIN_NODES for table in found)
+    for table in found:
+        if len(table) < MIN_NODES:
+            ((node, address),) = table.items()
+            add = f"`{medium.line.word} {medium.device} ADDRESS` for each other node"
+            if has_link:
+                text = f"this line does nothing on {node}: {address} is its own address. To use the link, add {add}"
+                reading.note(line_of(medium, address), text)
+            else:
+                reading.wrong(medium.line, f"only the address of {node} itself", f"a line {add}")
+    return found
 
 
 def _owner(reading: Reading, address: str) -> str:
@@ -92,23 +101,24 @@ def _complete_own(reading: Reading, medium: Medium, of_node: dict[str, list[str]
             reading.draft.wrong_for_now(medium.line, found, "an interface that is up and has one")
             return False
         own.append(address)
+        reading.draft.implied.append(f"{medium.line.word} {medium.device} {address}")
     return True
 
 
 def _tell_unknown(reading: Reading, medium: Medium, address: str, line: Line) -> None:
     nodes = list(reading.nodes)
     names = ", ".join(nodes)
-    hosts = f"/etc/hosts gives to one of {names}, as in `{address} {nodes[0]}-{medium.device}`" if nodes else ""
+    hosts = f"/etc/hosts gives to one of {names}, as in `{address} {nodes[0]}-{medium.device}`"
     found = describe(address)
     if reading.node not in nodes:
         me = ", ".join(reading.here.names)
-        reading.wrong(line, found, f"an address that {hosts}: this machine ({me}) is none of them")
+        reading.wrong(line, found, f"an address that {hosts}. This machine ({me}) is not one of the nodes")
     elif reading.here.towards(medium.device, address):
         reading.wrong(line, found, f"an address of this machine, or one that {hosts}")
     else:
         # While the interface has no address, it may turn out to be our own.
-        allowed = f"an address of this machine or of a peer: {medium.device} has none yet that would tell"
-        reading.draft.wrong_for_now(line, found, f"{allowed}; or one that {hosts}")
+        allowed = f"an address of this machine or of a peer ({medium.device} has no address yet)"
+        reading.draft.wrong_for_now(line, found, f"{allowed}, or one that {hosts}")
 
 
 def line_of(medium: Medium, address: str) -> Line:

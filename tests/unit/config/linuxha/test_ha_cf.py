@@ -88,25 +88,25 @@ def test_what_a_directive_becomes(tmp_path: Path, line: str, found: Callable[[Co
     [
         ("hopfudge 1", "ignored: no message is passed on"),
         ("watchdog /dev/watchdog", "its time-out is 30s"),
-        ("debugfile /var/log/ha-debug", "`hamgrd --debug` logs more"),
+        ("debugfile /var/log/ha-debug", "`hamgrd --debug` writes debug messages"),
         ("use_logd yes", "needs no logging daemon"),
         ("debug 1", "`hamgrd --debug`"),
-        ("apiauth ipfail gid=haclient uid=hacluster", "permissions of its admin socket"),
-        ("compression bz2", "messages have a form of their own"),
+        ("apiauth ipfail gid=haclient uid=hacluster", "permissions of the admin socket"),
+        ("compression bz2", "has its own message format"),
         ("quorum_server 10.0.0.9", "[arbiter]"),
         ("hbaping qlogic-qla2200-0", "Fibre Channel"),
         ("respawn hacluster /usr/lib/heartbeat/ipfail", "not needed: hamgr itself moves groups"),
-        ("respawn root /usr/bin/thing -x", "make /usr/bin/thing a systemd unit"),
-        ("autojoin any", "nobody joins who is not named"),
-        ("auto_failback legacy", "in hamgr it means `on`"),
+        ("respawn root /usr/bin/thing -x", "/usr/bin/thing. Run it as a systemd unit"),
+        ("autojoin any", "nodes can't join by themselves"),
+        ("auto_failback legacy", "treats legacy as `on`"),
         ("nice_failback on", "taken as `auto_failback off`"),
         ("ping 10.0.0.254", "only with ipfail"),
-        ("udpport 700", "those before it keep their port"),
-        ("bcast eth1", "left out: bcast has eth1 already"),
-        ("stonith baytech /none/there", "the parameters of baytech name no node"),
+        ("udpport 700", "line 1 keeps port 694"),
+        ("bcast eth1", "left out: line 1 (bcast) already uses eth1"),
+        ("stonith baytech /none/there", "can be read in place of /none/there (No such file"),
         ("stonith_host * baytech 10.0.0.3 me secret", "the parameters of baytech name no node"),
         ("stonith_host * meatware a b", "hamgr fence ack NODE"),
-        ("stonith_host a external/ipmi b 10.9.9.2 u p lanplus", "every node may use the device, not a alone"),
+        ("stonith_host a external/ipmi b 10.9.9.2 u p lanplus", "any node may use this device, not only a"),
         ("stonith_host * external/ipmi b 10.9.9.2 u p lan", "`lan` is IPMI 1.5"),
     ],
 )
@@ -137,7 +137,6 @@ def test_a_directive_never_passes_in_silence_when_it_is_ignored(tmp_path: Path, 
         ("keepalive 200us", 'found "200us", allowed a time from 10ms up'),
         ("deadtime 500ms", "found keepalive 1s with deadtime 500ms, allowed keepalive under deadtime"),
         ("initdead 5", "found initdead 5s with deadtime 30s, allowed initdead from deadtime (30s) up"),
-        ("warntime 31", "found warntime 31s with deadtime 30s, allowed warntime under deadtime (30s)"),
         ("auto_failback legcay", 'found "legcay", allowed on, off or legacy (did you mean "legacy"?)'),
         ("udpport 70000", 'found "70000", allowed a whole number from 1 to 65535'),
         ("baud 300", 'found "300", allowed one of 9600, 19200'),
@@ -154,9 +153,9 @@ def test_a_directive_never_passes_in_silence_when_it_is_ignored(tmp_path: Path, 
         ("ucast6 eth0 fe80::1%eth1", "allowed fe80::1, or fe80::1%eth0"),
         ("ping nobody", "allowed an IP address, or a name that /etc/hosts knows"),
         ("ping_group g", "allowed a name and addresses"),
-        ("node a_b", 'found "a_b", allowed a host name'),
-        ("crm yes", "allowed off: hamgr has a manager of its own"),
-        ("pacemaker respawn", "allowed off: hamgr has a manager of its own"),
+        ("node a/b", 'found "a/b", allowed a host name'),
+        ("crm yes", "allowed off: hamgr does not run Pacemaker"),
+        ("pacemaker respawn", "allowed off: hamgr does not run Pacemaker"),
         ("crm respawn", "allowed off"),
         ("logfacility locla0", 'found "locla0", allowed '),
         ("logfile ha-log", 'found "ha-log", allowed an absolute path'),
@@ -182,7 +181,7 @@ def test_each_mistake_has_its_line_and_its_sentence(tmp_path: Path, line: str, s
 
 
 def test_all_mistakes_are_told_at_once(tmp_path: Path) -> None:
-    directory = ha_dir(tmp_path, "nodes a\nkeepalive x\n", "c 10.0.0.1\n", "auth 1\n")
+    directory = ha_dir(tmp_path, "nodes a\nkeepalive x\n", "c 10.0.0.1/99\n", "auth 1\n")
     found = mistakes(directory)
     assert [problem.split(" (")[0] for problem in found[:2]] == ["ha.cf: line 1", "ha.cf: line 2"]
     text = "\n".join(found)
@@ -201,7 +200,7 @@ def test_nothing_is_taken_over_unfenced_and_the_difference_is_told(tmp_path: Pat
     config, draft = read(ha_dir(tmp_path, "bcast eth0\nnode a b\nauto_failback on\n"))
     assert [node.fence_levels for node in config.spec.nodes] == [0, 0]
     (said,) = notes(draft)
-    assert "its groups stay down until a fence device has switched it off" in said
+    assert "its groups stay down until you check that it is off" in said
     assert "hamgr fence ack NODE" in said
 
 
@@ -255,7 +254,7 @@ def test_more_than_heartbeat_had_a_word_for_stands_in_a_hamgr_toml_beside_it(tmp
 def test_a_serial_line_among_three_nodes_is_left_to_the_administrator(tmp_path: Path) -> None:
     config, draft = read(ha_dir(tmp_path, f"{TWO_NODES}node c\nserial /dev/ttyS0\n"))
     assert [link.name for link in config.links] == ["eth0", "eth1"]
-    assert any("which two a cable joins" in note for note in notes(draft))
+    assert any("which two the cable joins" in note for note in notes(draft))
 
 
 @pytest.mark.parametrize(

@@ -61,7 +61,7 @@ def test_the_written_file_is_the_same_configuration(tmp_path: Path, name: str) -
 def test_what_has_no_equal_stands_at_the_end(tmp_path: Path, name: str) -> None:
     _, draft = read(sample(tmp_path, name), MACHINES[name])
     text = text_of(draft, tmp_path)
-    end = text.partition("# What Heartbeat's files say and hamgr does not do, or does differently:")[2]
+    end = text.partition("# hamgr ignores these settings of Heartbeat, or handles them differently:")[2]
     assert end.count("\n# - ") == len(draft.notes)
     assert all(line.startswith("#") for line in end.strip().splitlines())
 
@@ -185,4 +185,4 @@ def test_the_daemon_waits_for_an_interface_that_is_not_there_yet(tmp_path: Path)
         finally:
             daemon.kill()
     assert "waiting for the network: " in said
-    assert "no-such0 has none yet that would tell" in said
+    assert "no-such0 has no address yet" in said

@@ -102,12 +102,12 @@ def test_link_local_addresses_have_the_interface_as_their_scope(tmp_path: Path) 
 
 def test_an_interface_that_is_not_up_yet_is_waited_for(tmp_path: Path) -> None:
     directory = ha_dir(tmp_path, BOTH + NODES)
-    with pytest.raises(NotYet, match="eth1 has none yet that would tell"):
+    with pytest.raises(NotYet, match="eth1 has no address yet"):
         read(directory, machine("a"))
     with pytest.raises(NotYet, match=r"no address of this machine on eth1 that leads to 10\.0\.1\.2"):
         read(ha_dir(tmp_path, "ucast eth1 10.0.1.2\n" + NODES), machine("a", hosts={"10.0.1.2": ("b",)}))
     three = "".join(f"ucast eth1 10.0.1.{number}\n" for number in (1, 2, 3))
-    with pytest.raises(NotYet, match="eth1 has none yet that would tell"):
+    with pytest.raises(NotYet, match="eth1 has no address yet"):
         read(ha_dir(tmp_path, three + THREE), machine("a", hosts={"10.0.1.3": ("c",)}))
     # /etc/hosts is there before the network is.
     hosts = {"10.0.1.1": ("a",), "10.0.1.2": ("b",)}
@@ -123,12 +123,18 @@ def test_another_mistake_is_not_waited_for(tmp_path: Path) -> None:
 
 def test_a_machine_that_is_no_node_says_so(tmp_path: Path) -> None:
     found = mistakes(ha_dir(tmp_path, BOTH + NODES), machine("laptop"))
-    assert all("this machine (laptop) is none of them" in problem for problem in found)
+    assert all("This machine (laptop) is not one of the nodes" in problem for problem in found)
 
 
 def test_an_address_of_this_node_alone_is_no_link(tmp_path: Path) -> None:
-    (found,) = mistakes(ha_dir(tmp_path, "bcast eth0\nucast eth1 10.0.1.1\n" + NODES), A)
-    assert "found addresses of one node alone, allowed an address of each other node of the link" in found
+    (found,) = mistakes(ha_dir(tmp_path, "ucast eth1 10.0.1.1\n" + NODES), A)
+    assert "found only the address of a itself, allowed a line `ucast eth1 ADDRESS` for each other node" in found
+
+
+def test_a_line_to_oneself_is_ignored_and_other_links_have_one_name_on_all_nodes(tmp_path: Path) -> None:
+    ha_dir(tmp_path, "ucast eth1 10.0.1.1\nmcast eth1 239.0.0.1 695 1 0\n" + NODES)
+    assert (list(addresses(tmp_path, A)), list(addresses(tmp_path, B))) == (["eth1-2"], ["eth1", "eth1-2"])
+    assert "this line does nothing on a" in read(tmp_path, A)[1].notes[0].text
 
 
 def test_the_machine_itself_knows_its_addresses_and_its_way_to_others() -> None:
