@@ -7,7 +7,6 @@ After cl_status(1) and the program of heartbeat 3.0.6: 0 yes, 1 no or not runnin
 from __future__ import annotations
 
 import argparse
-import os
 import re
 import sys
 from collections.abc import Callable, Sequence
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from hamgr import __version__
+from hamgr.cli.linuxha_scripts.script import configuration
 from hamgr.core.cluster import GroupState
 from hamgr.core.status import NodeStatus, Status
 from hamgr.machine import arguments
@@ -83,32 +83,33 @@ def main(words: Sequence[str]) -> int:
 
 
 def _parser() -> _Parser:
-    parser = _Parser(prog="cl_status", description="Heartbeat's questions, answered by hamgrd.")
+    parser = _Parser(prog="cl_status", description="Show the cluster's state, as Heartbeat's cl_status does.")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND", parser_class=_Parser)
 
     def command(name: str, answer: Answer, text: str, *words: str) -> argparse.ArgumentParser:
         one = commands.add_parser(name, help=text, description=text)
         one.set_defaults(answer=answer)
-        one.add_argument("-m", dest="human", action="store_true", help="in a sentence")
+        one.add_argument("-m", dest="human", action="store_true", help="print a whole sentence")
         for word in words:
             one.add_argument(word)
         return one
 
-    command("hbstatus", _hbstatus, "does the daemon run here?").add_argument("-v", dest="more", action="store_true")
-    listnodes = command("listnodes", _listnodes, "the nodes and ping targets")
-    listnodes.add_argument("-p", dest="kind", action="store_const", const="ping", default="", help="ping targets alone")
-    listnodes.add_argument("-n", dest="kind", action="store_const", const="normal", help="nodes alone")
-    listnodes.add_argument("-v", dest="more", action="store_true", help="their state, type and links too")
-    command("nodestatus", _nodestatus, "active, up or dead; ping for a ping target that answers", "node")
-    command("nodetype", _nodetype, "normal or ping", "node")
-    listhblinks = command("listhblinks", _listhblinks, "the links to a node", "node")
-    listhblinks.add_argument("-v", dest="more", action="store_true", help="their state too")
-    command("hblinkstatus", _hblinkstatus, "up or dead", "node", "link")
-    clients = command("clientstatus", _clientstatus, "of a client of Heartbeat: hamgr has none", "node", "client")
+    hbstatus = command("hbstatus", _hbstatus, "show whether hamgrd runs on this node")
+    hbstatus.add_argument("-v", dest="more", action="store_true", help="also show the version and the nodes")
+    listnodes = command("listnodes", _listnodes, "list the nodes and ping targets")
+    listnodes.add_argument("-p", dest="kind", action="store_const", const="ping", default="", help="only ping targets")
+    listnodes.add_argument("-n", dest="kind", action="store_const", const="normal", help="only nodes")
+    listnodes.add_argument("-v", dest="more", action="store_true", help="also show their state, type and links")
+    command("nodestatus", _nodestatus, "show a node's state: active, up, dead, or ping for a ping target", "node")
+    command("nodetype", _nodetype, "show a node's type: normal or ping", "node")
+    listhblinks = command("listhblinks", _listhblinks, "list the links to a node", "node")
+    listhblinks.add_argument("-v", dest="more", action="store_true", help="also show their state")
+    command("hblinkstatus", _hblinkstatus, "show a link's state: up or dead", "node", "link")
+    clients = command("clientstatus", _clientstatus, "always offline: hamgr has no clients", "node", "client")
     clients.add_argument("timeout", nargs="?")
-    command("rscstatus", _rscstatus, "which groups this node holds: all, local, foreign, none or transition")
+    command("rscstatus", _rscstatus, "show which groups this node holds: all, local, foreign, none or transition")
     for name in ("hbparameter", "parameter"):
-        parameter = command(name, _parameter, "what a directive of ha.cf(5) is set to")
+        parameter = command(name, _parameter, "show the value of a directive of ha.cf(5)")
         parameter.add_argument("-p", dest="parameter", required=True, metavar="NAME")
     return parser
 
@@ -240,21 +241,18 @@ def held(status: Status) -> str:
 
 
 def _parameter(cluster: Cluster, args: argparse.Namespace) -> int:
-    value = parameter(_config_path(), args.parameter)
+    from hamgr.config.problems import ConfigError
+
+    try:
+        value = parameter(configuration(), args.parameter)
+    except ConfigError as error:
+        print(error, file=sys.stderr)
+        return NO
     if value is None:
         print(f"cl_status: found parameter {args.parameter!r}, allowed a directive that is set", file=sys.stderr)
         return NO
     print(f"Heartbeat parameter {args.parameter}'s value: {value}" if args.human else value)
     return YES
-
-
-def _config_path() -> Path:
-    """HAMGR_CONFIG, a file or a directory of Heartbeat's; else the first that is there."""
-    from hamgr.config.model import DEFAULT_CONFIG, DEFAULT_HA_DIR
-
-    if named := os.environ.get("HAMGR_CONFIG"):
-        return Path(named)
-    return DEFAULT_CONFIG if DEFAULT_CONFIG.exists() else DEFAULT_HA_DIR
 
 
 def parameter(path: Path, name: str) -> str | None:
@@ -285,4 +283,4 @@ def _written(directory: Path, name: str) -> str | None:
     from hamgr.config.linuxha.build import HA_CF
     from hamgr.config.linuxha.lines import lines_of
 
-    return next((line.rest for line in reversed(list(lines_of(directory / HA_CF))) if line.word == name), None)
+    return next((line.public_rest for line in reversed(list(lines_of(directory / HA_CF))) if line.word == name), None)

@@ -1,23 +1,23 @@
-"""`hb_standby`, `hb_takeover` and `cl_status`: Heartbeat's names for hamgr's commands, for scripts that call them."""
+"""`hb_standby`, `hb_takeover` and `cl_status`: Heartbeat's everyday commands. The others are in `linuxha_scripts`."""
 
 from __future__ import annotations
 
+import argparse
 import sys
 
-from hamgr.cli.invocation import DONE, FAILED
+from hamgr.cli.linuxha_scripts.script import Script
 from hamgr.cli.main import main as hamgr
 from hamgr.core.cluster import SELECTIONS
 from hamgr.machine.entry_point import run_command
 
 
 def hb_standby() -> int:
-    """`hb_standby [all|foreign|local|failback]`: this node gives groups up, and stays ready to take them again."""
-    return run_command("hb_standby", lambda: _move("hb_standby", "standby", sys.argv[1:]), usage=FAILED)
+    text = "Move groups from this node to another one. This node stays ready to take them over again."
+    return _script("hb_standby", text).run(_standby)
 
 
 def hb_takeover() -> int:
-    """`hb_takeover [all|foreign|local|failback]`: this node takes groups over."""
-    return run_command("hb_takeover", lambda: _move("hb_takeover", "takeover", sys.argv[1:]), usage=FAILED)
+    return _script("hb_takeover", "Move groups to this node.").run(lambda args: hamgr(["takeover", args.groups]))
 
 
 def cl_status() -> int:
@@ -27,17 +27,18 @@ def cl_status() -> int:
     return run_command("cl_status", lambda: main(sys.argv[1:]), usage=WRONG)
 
 
-def _move(prog: str, verb: str, words: list[str]) -> int:
-    groups = words[0] if words else "all"
-    if len(words) > 1 or groups not in SELECTIONS:
-        # Exit code 1 for all that is wrong, and for --help, as Heartbeat's scripts.
-        if words not in (["--help"], ["-h"]):
-            print(f"{prog}: found {' '.join(words)!r}, allowed one of {', '.join(SELECTIONS)}", file=sys.stderr)
-        print(f"usage: {prog} [{'|'.join(SELECTIONS)}], for `hamgr {verb}` of this node", file=sys.stderr)
-        return FAILED
-    if verb == "takeover":
-        return hamgr(["takeover", groups])
-    if groups != "all":
-        return hamgr(["standby", groups])
+def _script(prog: str, description: str) -> Script:
+    script = Script(prog, description)
+    text = (
+        "all groups (the default); local: those that prefer this node; foreign: those that prefer another node; "
+        "failback: return groups to their preferred node"
+    )
+    script.add_argument("groups", nargs="?", choices=SELECTIONS, default="all", help=text)
+    return script
+
+
+def _standby(args: argparse.Namespace) -> int:
+    if args.groups != "all":
+        return hamgr(["standby", args.groups])
     # Heartbeat's standby hands over and is over; ours lasts until `online`, so the groups are handed over in two parts.
-    return max(hamgr(["standby", "local"]), hamgr(["standby", "foreign"]), DONE)
+    return max(hamgr(["standby", "local"]), hamgr(["standby", "foreign"]))

@@ -32,10 +32,10 @@ def _run(args: argparse.Namespace, given: list[str]) -> int:
             return DONE
         raise
     except Exception as error:
-        return _explained(args.command, error)
+        return explained(f"hamgr {args.command}", error)
 
 
-def _explained(command: str, error: Exception) -> int:
+def explained(command: str, error: Exception) -> int:
     """One clear line for hamgr's own errors. Any other error is raised again.
 
     The classes are looked up here, so that a command that ends well never imports them.
@@ -44,7 +44,7 @@ def _explained(command: str, error: Exception) -> int:
     from hamgr.config.problems import ConfigError
 
     if isinstance(error, NotAnswering):
-        print(f"hamgr {command}: {error}", file=sys.stderr)
+        print(f"{command}: {error}", file=sys.stderr)
         return FAILED
     if isinstance(error, ConfigError):
         print(error, file=sys.stderr)

@@ -4,25 +4,35 @@ from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Callable
 
 from hamgr.cli.changed_lines import changed_lines
 from hamgr.cli.config import is_running, push
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path
+from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
 
 
 def node(args: argparse.Namespace) -> int:
-    # Loaded here: it is the only command that writes TOML.
-    from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
+    code = push_edited(args, lambda text: _edited(args, text))
+    if code == DONE and not args.check and not args.json:
+        _say_what_is_next(args, str(config_path(args)))
+    return code
 
+
+def _edited(args: argparse.Namespace, text: str) -> str:
+    if args.verb == "remove":
+        return without_node(text, args.name)
+    addresses, interfaces = _pairs(args.address, "--address"), _pairs(args.interface, "--interface")
+    options = _pairs(args.fence_option, "--fence-option")
+    return with_node(text, NewNode(args.name, addresses, interfaces, args.fence, options))
+
+
+def push_edited(args: argparse.Namespace, edit: Callable[[str], str]) -> int:
+    """Edit the text that hamgrd runs, show the change, and push it."""
     file = config_path(args)
     try:
         old = file.read_bytes()
-        if args.verb == "add":
-            addresses, interfaces = _pairs(args.address, "--address"), _pairs(args.interface, "--interface")
-            options = _pairs(args.fence_option, "--fence-option")
-            new = with_node(old.decode(), NewNode(args.name, addresses, interfaces, args.fence, options))
-        else:
-            new = without_node(old.decode(), args.name)
+        new = edit(old.decode())
     except OSError as error:
         print(f"hamgr node: {file}: {error.strerror}", file=sys.stderr)
         return USAGE
@@ -35,10 +45,7 @@ def node(args: argparse.Namespace) -> int:
         return FAILED
     if not args.json:
         print(changed_lines(old.decode(), new, str(file)))
-    code = push(args, new.encode())
-    if code == DONE and not args.check and not args.json:
-        _say_what_is_next(args, str(file))
-    return code
+    return push(args, new.encode())
 
 
 def _pairs(words: list[str], option: str) -> dict[str, str]:
