@@ -90,7 +90,7 @@ class Leases:
             blocks = self._device.read(HEADERS[0], LEASES + self.slot + 1)
             now = newest_header(blocks[: len(HEADERS) * BLOCK])
             if now is None or now.uuid != self._header.uuid or now.slot(self._name) != self.slot:
-                raise DeviceError(f"{self._device.path} was overwritten or initialised anew")
+                raise DeviceError(f"{self._device.path} was overwritten or initialised again")
             try:
                 lease = decode_lease(blocks[lease_place(self.slot) * BLOCK :], self._header.uuid, self.slot)
             except Damaged:
@@ -99,7 +99,7 @@ class Leases:
                 time.sleep(LOOK / TORN_LOOKS)
                 continue
             if lease is None:
-                raise DeviceError(f"{self._name} never wrote to {self._device.path}: nobody there would read a pill")
+                raise DeviceError(f"{self._name} never wrote to {self._device.path}, so it would not read a pill")
             return lease
         raise AssertionError("the last look returns or raises")
 
@@ -141,7 +141,7 @@ class Victim:
         except OSError as error:
             raise FenceError(self._said(error)) from None
         if lease.beat == first.beat:
-            raise FenceError(f"the lease of {self._name} does not move: it may be off, or can't write to the disk")
+            raise FenceError(f"the lease of {self._name} does not change: the node is off, or can't write to the disk")
         return Power.ON
 
     def on(self) -> None:
@@ -165,7 +165,7 @@ class Victim:
                     device.sync()
                     lease = self._answer(leases, pill, until)
                     if leases.is_of_a_later_boot(lease):
-                        return f"{self._name} was told to die, and has booted since"
+                        return f"{self._name} was told to reset, and has booted since"
                     if lease.life == pill.life:
                         return self._proven(leases, lease, max(header.proven_ms / 1000, SHORTEST_PROOF))
                     # Another hamgrd, on a machine that did not die of this: the next pill is for that one.
@@ -192,9 +192,9 @@ class Victim:
             if lease.beat != last.beat:
                 last, moved = lease, now
             if now > until:
-                how = "goes on" if now - moved < 1 else f"has stood for {now - moved:.1f} s"
+                how = "goes on" if now - moved < 1 else f"has not changed for {now - moved:.1f} s"
                 if lease.state is State.DYING:
-                    how += " since an earlier pill, and nobody knows whether it runs again, without the disk"
+                    how += " since an earlier pill; the node may be running again without the disk"
                 raise OutcomeUnknown(
                     f"{self._name} did not acknowledge the pill within {self._timeout:g} s; its lease {how}"
                 )
@@ -210,12 +210,12 @@ class Victim:
             if leases.is_of_a_later_boot(lease):
                 return f"{self._name} acknowledged the pill, and has booted since"
             if lease != said and (lease.life == said.life or not leases.is_new(lease)):
-                raise OutcomeUnknown(f"{self._name} said that it dies, and goes on writing")
+                raise OutcomeUnknown(f"{self._name} acknowledged the pill, but keeps writing")
             if lease.life != last.life:
                 # Its next lease will tell what it is.
                 last, until = lease, max(until, time.monotonic() + PATIENCE_POLLS * lease.poll_ms / 1000)
         if last != said:
-            raise OutcomeUnknown(f"{self._name} said that it dies, and something wrote there since")
+            raise OutcomeUnknown(f"{self._name} acknowledged the pill, but something has written to its slot since")
         return f"{self._name} acknowledged the pill, and wrote nothing for {proof:g} s"
 
     def _find(self, device: Device) -> tuple[Header, int]:
@@ -233,26 +233,32 @@ AGENT = Agent(
     name="fence_hamgr_disk",
     shortdesc="A poison pill on a disk that all nodes of a hamgr cluster share",
     longdesc=(
-        "Writes a pill into the node's slot of a disk that `hamgr disk init` made. The node's link of kind disk, with "
-        "`reset`, reads it, acknowledges it and resets the machine, also when its hamgrd is frozen or dead. Success is "
-        "a new boot of the machine, or the acknowledgement and then the disk's proven time (10 s, if nothing else was "
-        "said to `hamgr disk init`) without another word. A node that has lost the disk or its power is not fenced by "
-        "it: the outcome is unknown."
+        "Writes a poison pill into the node's slot on a disk that `hamgr disk init` prepared. The node needs a link"
+        " of kind disk with `reset`. That link acknowledges the pill and resets the machine, even if hamgrd is frozen"
+        " or dead. The agent succeeds if the machine boots again. It also succeeds if the node acknowledges the pill"
+        " and then writes nothing for the disk's proven time (see `hamgr disk show`). It can't fence a node that has"
+        " lost the disk or its power: the outcome is then unknown."
     ),
     options=(
-        Option("device", OptionKind.STRING, "The shared disk, as this machine names it", ("--device",), required=True),
-        Option("cluster", OptionKind.STRING, "The cluster that it must be of", ("--cluster",), required=True),
+        Option("device", OptionKind.STRING, "Path of the shared disk on this machine", ("--device",), required=True),
+        Option(
+            "cluster",
+            OptionKind.STRING,
+            "Name of the cluster that the disk must belong to",
+            ("--cluster",),
+            required=True,
+        ),
         Option(
             "plug",
             OptionKind.STRING,
-            "Name of the node; else the cluster's name for it",
+            "Name of the node; the default is nodename",
             ("-n", "--plug"),
             aliases=("port",),
         ),
         Option(
             "power_timeout",
             OptionKind.SECOND,
-            "Seconds for the acknowledgement",
+            "Seconds to wait for the node to acknowledge the pill",
             ("--power-timeout",),
             default="8",
         ),

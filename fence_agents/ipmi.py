@@ -209,7 +209,7 @@ def _last_said(power: Power | None) -> str:
     return "no power state could be read since" if power is None else f"it last read {power.value}"
 
 
-_CIPHERS = "17 (SHA-256), where the BMC refuses it 3 (SHA-1)"
+_CIPHERS = "17 (SHA-256) first, then 3 (SHA-1)"
 
 AGENT = Agent(
     name="fence_hamgr_ipmi",
@@ -224,7 +224,7 @@ AGENT = Agent(
         Option(
             "ip",
             OptionKind.STRING,
-            "IPv4 or IPv6 address of the BMC, or its name; a name needs DNS when it matters",
+            "IPv4 address, IPv6 address or name of the BMC; with a name, fencing depends on DNS",
             ("-a", "--ip"),
             required=True,
             aliases=("ipaddr",),
@@ -249,7 +249,7 @@ AGENT = Agent(
         Option(
             "password",
             OptionKind.STRING,
-            "Password on the BMC, at most 20 bytes (16 with IPMI 1.5); not as a flag",
+            "Password on the BMC, at most 20 bytes (16 with IPMI 1.5); not accepted on the command line",
             required=True,
             aliases=("passwd",),
             secret=True,
@@ -258,14 +258,14 @@ AGENT = Agent(
         Option(
             "lanplus",
             OptionKind.BOOLEAN,
-            "1: IPMI 2.0. 0: IPMI 1.5, which encrypts nothing, for BMCs that speak no other",
+            "1 selects IPMI 2.0. 0 selects IPMI 1.5, which encrypts nothing; use it only for old BMCs",
             ("-P", "--lanplus"),
             default="1",
         ),
         Option(
             "auth",
             OptionKind.SELECT,
-            "Of IPMI 1.5: the signature of each packet. password sends the password itself, readable for all",
+            "IPMI 1.5: how packets are signed. The value password sends the password in clear text",
             ("-A", "--auth"),
             default="md5",
             choices=tuple(AUTHENTICATIONS),
@@ -273,7 +273,7 @@ AGENT = Agent(
         Option(
             "hexadecimal_kg",
             OptionKind.STRING,
-            "Of IPMI 2.0: the BMC's own key K_G, where it has one; not as a flag",
+            "IPMI 2.0: the BMC's own key K_G, if it has one; not accepted on the command line",
             secret=True,
         ),
         Option(
@@ -295,7 +295,7 @@ AGENT = Agent(
         Option(
             "privlvl",
             OptionKind.SELECT,
-            "Privilege level asked for",
+            "Privilege level to request",
             ("-L", "--privlvl"),
             default="administrator",
             choices=("operator", "administrator"),
@@ -317,14 +317,14 @@ AGENT = Agent(
         Option(
             "power_timeout",
             OptionKind.SECOND,
-            "Seconds for the power state to become what was ordered",
+            "Seconds to wait for the power state to change",
             ("--power-timeout",),
             default="10",
         ),
         Option(
             "power_wait",
             OptionKind.SECOND,
-            "Seconds to wait after an order before the first reading",
+            "Seconds to wait after a command before reading the power state",
             ("--power-wait",),
             default="0",
         ),

@@ -45,7 +45,7 @@ class Human:
         )
         if sys.stdin.readline().strip() != self._name:
             raise FenceError("not confirmed")
-        return "by the word of a human"
+        return "confirmed by an administrator"
 
     def reboot(self, warn: Warn) -> str:
         raise AssertionError("not an action of this agent")
@@ -58,22 +58,23 @@ AGENT = Agent(
     name="fence_hamgr_manual",
     shortdesc="Asks a human to switch the machine off",
     longdesc=(
-        "Started by a cluster it fails at once, and its error says what a human has to do; with hamgr, `hamgr fence "
-        "ack NODE` then confirms it. On a terminal it asks, and takes the machine's name for a yes. For the last "
-        "level, behind devices that work by themselves; alone, nothing is ever taken over without a human."
+        "When a cluster calls this agent, it fails at once with instructions for the administrator. With hamgr,"
+        " follow them and run `hamgr fence ack NODE`. On a terminal, the agent asks you to confirm by typing the"
+        " machine's name. Use it as the last level, after automatic devices. If it is the only device, every takeover"
+        " needs an administrator."
     ),
     options=(
         Option(
             "plug",
             OptionKind.STRING,
-            "Name of the machine; else the cluster's name for it",
+            "Name of the machine; the default is nodename",
             ("-n", "--plug"),
             aliases=("port",),
         ),
         Option(
             "check",
             OptionKind.STRING,
-            'Where it is and what to check, such as "rack 3, unit 12: both cords out"',
+            'Where the machine is and what to check, such as "rack 3, unit 12: both cords out"',
             ("--check",),
         ),
     ),

@@ -103,7 +103,7 @@ def standard_options(default_action: Action) -> tuple[Option, ...]:
         Option(
             "nodename",
             OptionKind.STRING,
-            "The cluster's name of the machine; cluster managers hand it over",
+            "Name of the machine in the cluster; the cluster manager sets it",
         ),
         Option(
             "delay",

@@ -71,7 +71,7 @@ class Path:
         self._timeout = timeout
         program = shutil.which(PROGRAM, path=f"{os.environ.get('PATH', '')}:{_PATH}")
         if program is None:
-            raise UsageError(f"{PROGRAM} is not here: apt-get install sg3-utils")
+            raise UsageError(f"{PROGRAM} is not installed: apt-get install sg3-utils")
         self._program = program
 
     def read(self) -> State:
@@ -82,11 +82,11 @@ class Path:
         registered = _REGISTERED.findall(keys)
         # A key that is not understood must not look like one that is gone.
         if told is None or len(registered) != int(told[1] or 0):
-            raise FenceError(f"{self.device}: {PROGRAM} tells no keys, or not all: {_words(keys)}")
+            raise FenceError(f"{self.device}: {PROGRAM} did not list all keys: {_words(keys)}")
         held = self._ask("--in", "--read-reservation", "--readonly")
         found = _HELD.search(held)
         if found is None and "NO reservation held" not in held:
-            raise FenceError(f"{self.device}: {PROGRAM} tells no reservation: {_words(held)}")
+            raise FenceError(f"{self.device}: {PROGRAM} did not report the reservation: {_words(held)}")
         return State(frozenset(int(key, 16) for key in registered), found[2].lower() if found is not None else "")
 
     def register(self, key: int, lasting: bool) -> None:

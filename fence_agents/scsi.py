@@ -91,13 +91,14 @@ class Victim:
         noted = self._notes.key(disk)
         if noted is not None and noted != self._key and noted in state.keys:
             raise UsageError(
-                f"{disk}: this machine has the key {show(noted)}, and {self._shown} is another: on is for itself"
+                f"{disk}: this machine has the key {show(noted)}, so it is not {self._shown}. Run the action on only"
+                " on the machine that needs access"
             )
         place = scsi_disks.mounted_of(disk)
         if self._key not in state.keys and state.keys and place:
             raise FenceError(
-                f"{disk}: this machine was shut out, and still has it mounted ({place}): what it has not written yet "
-                "must never be written; reset the machine"
+                f"{disk}: this machine was shut out, and still has it mounted ({place}). Its unwritten data must never"
+                " reach the disk: reset the machine"
             )
         for path in self._paths(disk):
             path.register(self._key, self._lasting)
@@ -108,7 +109,7 @@ class Victim:
                 self._by_any_path(disk, lambda path: path.reserve(self._key), lambda state: bool(state.held))
         after = self._read(disk)
         if self._key not in after.keys:
-            raise FenceError(f"{disk}: {self._shown} was registered, and is not there")
+            raise FenceError(f"{disk}: {self._shown} was registered, but the disk does not list its key")
         self._insist_on_reservation(disk, after)
 
     def _preempt(self, disk: Disk, own: int) -> None:
@@ -119,8 +120,8 @@ class Victim:
         own = self._notes.key(disk)
         if own is None:
             raise FenceError(
-                f"{disk}: this machine has registered no key there ({self._notes.path}): give the device of this "
-                "machine unfence = true, or call its on"
+                f"{disk}: this machine has registered no key there ({self._notes.path}): set unfence = true for this"
+                " machine's device, or run the agent's action on"
             )
         if own == victim:
             raise UsageError(f"{self._shown} is this machine itself: nobody fences itself")
@@ -133,7 +134,7 @@ class Victim:
     def _insist_on_reservation(disk: Disk, state: State) -> None:
         if state.lets_write(0):
             found = f"the reservation {state.held!r}" if state.held else "no reservation"
-            raise FenceError(f"{disk}: found {found}; allowed: one for registrants, which refuses everybody else")
+            raise FenceError(f"{disk}: found {found}; allowed: a reservation that lets only registered nodes write")
 
     def _prove(self, disks: tuple[Disk, ...], told: bool) -> None:
         """No disk lets the machine write, now and for the time of the proof. Raises FenceError if one does."""
@@ -145,7 +146,7 @@ class Victim:
                 except FenceError as error:
                     raise OutcomeUnknown(f"can't be read back: {error}") if told else error from None
                 if state.lets_write(self._key):
-                    how = "is registered again" if self._key in state.keys else "needs no key any more"
+                    how = "is registered again" if self._key in state.keys else "can write without a key"
                     raise FenceError(f"{self._shown} {how} on {disk}")
             if time.monotonic() >= until:
                 return
@@ -220,7 +221,7 @@ def _key(values: Mapping[str, str], name: str) -> int:
             raise UsageError(f"option key: found {given!r}; allowed: up to 16 hexadecimal digits, and not 0")
         return int(found[2], 16)
     if not name or not values.get("cluster"):
-        raise UsageError("option key is missing; or, for a key made of names, cluster and plug (the node's name)")
+        raise UsageError("option key is missing: set it, or set cluster and plug (the node's name) to derive a key")
     cluster, node = (hashlib.sha256(text.encode()).digest()[:4] for text in (values["cluster"], name))
     return int.from_bytes(cluster + node)
 
@@ -234,39 +235,41 @@ AGENT = Agent(
     name="fence_hamgr_scsi",
     shortdesc="Shuts a machine out of shared disks by SCSI-3 persistent reservations; it does not switch it off",
     longdesc=(
-        "Every machine registers a key on the disks (on, on the machine itself, before it uses them), and only who has "
-        "one can write (Write Exclusive, Registrants Only). off takes a machine's key away (preempt and abort), and "
-        "succeeds when it is read back that no disk has it. The machine runs on without its disks, also with its "
-        "addresses: proof_time is for its own end, when it sees that it was shut out. Its disks must not be written "
-        "by it again before it was reset, so on refuses a machine that was shut out and has one mounted."
+        "Each machine runs the action on to register its key before it uses the disks. Only registered machines can"
+        " write (Write Exclusive, Registrants Only). The action off removes a machine's key (preempt and abort), and"
+        " succeeds when no disk lists the key. The machine keeps running and still has its addresses, so proof_time"
+        " gives it time to notice and stop its services. It must not write to the disks again before a reset. So the"
+        " action on refuses a fenced machine that still has one of them mounted."
     ),
     options=(
         Option(
-            "devices", OptionKind.STRING, "The disks, by names that are the same on all nodes, with commas",
+            "devices", OptionKind.STRING, "The disks, separated by commas; use names that are the same on all nodes",
             ("-d", "--devices"), required=True,
         ),
         Option(
-            "plug", OptionKind.STRING, "Name of the node; else the cluster's name for it", ("-n", "--plug"),
+            "plug", OptionKind.STRING, "Name of the node; the default is nodename", ("-n", "--plug"),
             aliases=("port",),
         ),
         Option("cluster", OptionKind.STRING, "Name of the cluster, for the keys", ("--cluster",)),
         Option(
-            "key", OptionKind.STRING, "The node's key, 1 to 16 hexadecimal digits; else made of cluster and plug",
+            "key", OptionKind.STRING,
+            "The node's key, 1 to 16 hexadecimal digits; by default derived from cluster and plug",
             ("-k", "--key"),
         ),
         Option(
-            "aptpl", OptionKind.BOOLEAN, "Keys and reservation outlive a loss of power of the disk", ("-a", "--aptpl"),
+            "aptpl", OptionKind.BOOLEAN,
+            "Keep the keys and the reservation when the disk loses power", ("-a", "--aptpl"),
             default="0",
         ),
         Option(
-            "proof_time", OptionKind.SECOND, "Seconds that the machine is left to notice that it was shut out",
+            "proof_time", OptionKind.SECOND, "Seconds that the machine gets to notice that it was fenced",
             ("--proof-time",), default="0",
         ),
         Option(
             "power_timeout", OptionKind.SECOND, "Seconds for one answer of a disk", ("--power-timeout",), default="3"
         ),
         Option(
-            "state_file", OptionKind.STRING, "Where this machine notes its own keys, until its next boot",
+            "state_file", OptionKind.STRING, "File in which this machine records its own keys until its next boot",
             ("--state-file",), default="/run/hamgr/scsi-keys",
         ),
     ),

@@ -68,7 +68,7 @@ def parse_addresses(option: str, text: str) -> tuple[Address, ...]:
             if number is not None and not 0 < number < 1 << 16:
                 raise ValueError
         except ValueError:
-            allowed = "IP addresses, each to be pinged, or with :PORT to be connected to"
+            allowed = "IP addresses to ping, or IP:PORT to connect to"
             raise UsageError(f"option {option}: found {word!r}; allowed: {allowed}") from None
         found.append(Address(host, number))
     return tuple(dict.fromkeys(found))

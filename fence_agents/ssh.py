@@ -143,7 +143,9 @@ class Victim:
             # Silence says nothing of an address that was silent before.
             telling = watch.answered()
             if not telling:
-                raise FenceError(f"{self._ip} can be logged in to, but answers neither pings nor connections; not told")
+                raise FenceError(
+                    f"{self._ip} accepts the login, but answers neither pings nor connections; no command was sent"
+                )
             told = time.monotonic()
             await session.say(_ORDER)
             listening = asyncio.create_task(self._listen(session, watch))
@@ -167,7 +169,7 @@ class Victim:
                     task.cancel()
                 await asyncio.gather(listening, silence, booted, return_exceptions=True)
         proved = ", ".join(map(str, telling))
-        return f"by its own word, then silent for {self._proof_time:g} s: {proved} and its session"
+        return f"acknowledged, then silent for {self._proof_time:g} s: {proved} and its session"
 
     async def _listen(self, session: Session, watch: Watch) -> None:
         """Until the session is gone. Raises FenceError when it is the victim that ends it: then it is not dead."""
@@ -176,7 +178,7 @@ class Victim:
             if line == _TOLD:
                 self._word_at = time.monotonic()
             elif line.startswith(FAILED):
-                raise FenceError(f"{self._ip} could not end itself: {line.removeprefix(FAILED).strip()}")
+                raise FenceError(f"{self._ip} could not reset or power off: {line.removeprefix(FAILED).strip()}")
 
     async def _until_booted(self, watch: Watch, before: Boot | None, told: float) -> str:
         """Until it lets us in with a boot that is younger than the order: all that ran there has ended.
@@ -191,16 +193,16 @@ class Victim:
                 async with self._login.run(self._script(_HELLO)) as session:
                     now = Boot.told(session.said)
                     if before and now and now.name != before.name and now.age < time.monotonic() - told:
-                        return f"by its own word, and it has booted since, {now.age:g} s ago"
+                        return f"acknowledged, and it has booted since, {now.age:g} s ago"
             await asyncio.sleep(BEAT)
 
     async def _doubts(self, watch: Watch) -> str:
         """Why its silence does not prove that it is dead; "" if it does."""
         if not await watch.until_silent(self._proof_time, self._power_timeout):
             still = ", ".join(map(str, watch.not_silent())) or "its session"
-            return f"{self._ip} was told to end, and still lives after {self._power_timeout:g} s: {still} answers"
+            return f"{self._ip} got the command, but still runs after {self._power_timeout:g} s: {still} answers"
         if self._word_at is None:
-            return f"{self._ip} fell silent before it said that it ends"
+            return f"{self._ip} fell silent before it acknowledged the command"
         if _METHODS[self._method].orderly:
             await asyncio.sleep(self._word_at + BEAT + self._reset_after + RESET_TAKES - time.monotonic())
         if self._witnesses:
@@ -209,7 +211,7 @@ class Victim:
                 await witnesses.until_known()
                 if not witnesses.answered():
                     nobody = ", ".join(map(str, self._witnesses))
-                    return f"{self._ip} is silent, but so is {nobody}: our own network may be what is cut"
+                    return f"{self._ip} is silent, but so is {nobody}: this node's own network may be down"
             if not await watch.until_silent(SECOND_LOOK, within=0.0):
                 return f"{self._ip} was silent, and answers again"
         return ""
@@ -219,11 +221,11 @@ AGENT = Agent(
     name="fence_hamgr_ssh",
     shortdesc="Tells a machine over SSH to reset or to power itself off; weaker than a power switch",
     longdesc=(
-        "Logs in to the machine and has it end at once. Since the victim itself says that it dies, that counts only "
-        "with a second proof: it lets us in again with a new boot; or the session and all of proof_addresses stay "
-        "silent for proof_time. With method sysrq it boots again by itself, with poweroff it stays off. A machine that "
-        "hangs or can't be reached is not fenced by this agent, so use it before or beside a device that needs "
-        "nothing of the victim. status is on, or fails: a silent machine is not known to be off."
+        "Logs in to the machine and tells it to reset or power off at once. The machine's answer is not enough. The"
+        " agent must also log in again and find a new boot, or the session and all proof_addresses must stay silent"
+        " for proof_time. With method sysrq, the machine boots again by itself. With poweroff, it stays off. This"
+        " agent can't fence a frozen or unreachable machine, so add a device that works without the machine's help."
+        " The action status reports on, or fails, because a silent machine may still be running."
     ),
     options=(
         Option(
@@ -243,7 +245,7 @@ AGENT = Agent(
             "host_key", OptionKind.STRING, "The machine's host key: a line of ssh_host_*_key.pub, or SHA256:...",
             ("--host-key",),
         ),
-        Option("known_hosts", OptionKind.STRING, "Or a file that has it, as ~/.ssh/known_hosts", ("--known-hosts",)),
+        Option("known_hosts", OptionKind.STRING, "A known_hosts file, instead of host_key", ("--known-hosts",)),
         Option(
             "method", OptionKind.SELECT,
             "sysrq: resets it at once. poweroff: systemctl poweroff -ff, or a reset if that hangs",
@@ -251,15 +253,16 @@ AGENT = Agent(
         ),
         Option(
             "proof_addresses", OptionKind.STRING,
-            "All other addresses of the machine, on every link: IP (is pinged) or IP:PORT, with commas",
+            "All other addresses of the machine on every link, separated by commas: IP (ping) or IP:PORT (TCP)",
             ("--proof-addresses",),
         ),
         Option(
-            "proof_time", OptionKind.SECOND, "Seconds of silence that prove it", ("--proof-time",), default="4"
+            "proof_time", OptionKind.SECOND,
+            "Seconds of silence after which the machine counts as off", ("--proof-time",), default="4",
         ),
         Option(
             "witness_addresses", OptionKind.STRING,
-            "Addresses of others: one must answer after the silence, as proof that our own network works",
+            "Addresses of other machines; one must answer after the silence, to show that the network works",
             ("--witness-addresses",),
         ),
         Option("login_timeout", OptionKind.SECOND, "Seconds for the login", ("--login-timeout",), default="3"),

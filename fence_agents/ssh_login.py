@@ -83,7 +83,7 @@ class Login:
         if not self._identity.is_file():
             raise UsageError(f"option identity_file: {self._identity} is not there; allowed: a private key of OpenSSH")
         if shutil.which("ssh") is None:
-            raise UsageError("ssh is not here: apt-get install openssh-client")
+            raise UsageError("ssh is not installed: apt-get install openssh-client")
 
     @asynccontextmanager
     async def run(self, script: str) -> AsyncIterator[Session]:
@@ -97,14 +97,14 @@ class Login:
             try:
                 line = await asyncio.wait_for(session.line(), self._timeout)
             except TimeoutError:
-                raise FenceError(f"no login to {where} within {self._timeout:g} s; nothing was told") from None
+                raise FenceError(f"no login to {where} within {self._timeout:g} s; no command was sent") from None
             if line.startswith(FAILED):
                 raise FenceError(f"{where}: {line.removeprefix(FAILED).strip()}")
             if not line:
                 raise FenceError(f"no login to {where}: {await session.why_ended()}")
             first, _, session.said = line.partition(" ")
             if first != READY:
-                raise FenceError(f"{where} answers {line[:80]!r}: does it run another command than it is told?")
+                raise FenceError(f"{where} answers {line[:80]!r}: check whether its sshd forces another command")
             yield session
         finally:
             await session.close()
@@ -137,7 +137,7 @@ def _host_key_options(values: Mapping[str, str]) -> dict[str, str]:
     """How ssh knows the victim's host key: from a file, or by one key alone. Raises UsageError."""
     pinned, file = values.get("host_key", ""), values.get("known_hosts", "")
     if bool(pinned) == bool(file):
-        raise UsageError("one of the options host_key and known_hosts is needed, and one alone")
+        raise UsageError("set exactly one of the options host_key and known_hosts")
     if file:
         if not Path(file).is_file():
             raise UsageError(f"option known_hosts: {file} is not there; allowed: a file as ~/.ssh/known_hosts")

@@ -43,7 +43,9 @@ class Plugin:
                 raise UsageError(f"option parameters_file: {file}: {reason}") from None
         self._positional = values.get("positional", "")
         if self._parameters and self._positional:
-            raise UsageError("parameters have names (parameters, parameters_file) or an order (positional), not both")
+            raise UsageError(
+                "give the parameters by name (parameters, parameters_file) or by position (positional), not both"
+            )
         if self._plugin in _UNBELIEVABLE:
             raise UsageError(
                 f"option plugin: found {self._plugin}, which says that a machine is off when it can't reach it, and so "
@@ -51,7 +53,7 @@ class Plugin:
             )
         program = shutil.which(PROGRAM, path=f"{os.environ.get('PATH', '')}:{_PATH}")
         if program is None:
-            raise UsageError(f"{PROGRAM} is not here: apt-get install cluster-glue")
+            raise UsageError(f"{PROGRAM} is not installed: apt-get install cluster-glue")
         self._program = program
 
     def validate(self) -> None:
@@ -111,7 +113,7 @@ class Plugin:
                 capture_output=True, text=True, errors="replace", timeout=self._timeout, check=False,
             )  # fmt: skip
         except subprocess.TimeoutExpired:
-            raise OutcomeUnknown(f"{what}: no end within {self._timeout:g} s") from None
+            raise OutcomeUnknown(f"{what}: did not finish within {self._timeout:g} s") from None
         if done.returncode != 0:
             said = self._without_secrets(" ".join((done.stderr or done.stdout).split()))[-_LONGEST_WORDS:]
             raise FenceError(f"{what}: exit {done.returncode}" + (f": {said}" if said else ""))
@@ -149,9 +151,10 @@ AGENT = Agent(
     name="fence_hamgr_stonith",
     shortdesc="Fences a machine by a stonith plug-in of Cluster Glue",
     longdesc=(
-        "Calls `stonith -t PLUGIN -T off PLUG`. For devices that Heartbeat used and that have no agent of their own; "
-        "`stonith -L` lists the plug-ins and `stonith -t PLUGIN -h` tells about one. Nothing is read back: what the "
-        "plug-in says is believed. Parameters are taken from stdin or a file, never from the command line."
+        "Calls `stonith -t PLUGIN -T off PLUG`. Use it for devices that Heartbeat used and that have no agent of"
+        " their own. `stonith -L` lists the plug-ins, and `stonith -t PLUGIN -h` describes one. The agent trusts the"
+        " plug-in, because it can't read the power state back. It takes parameters from stdin or a file, never from"
+        " the command line."
     ),
     options=(
         Option(
@@ -159,20 +162,23 @@ AGENT = Agent(
             required=True,
         ),
         Option(
-            "plug", OptionKind.STRING, "The machine, as the plug-in knows it; else the cluster's name for it",
+            "plug", OptionKind.STRING, "The plug-in's name for the machine; the default is nodename",
             ("-n", "--plug"), aliases=("port",),
         ),
         Option(
-            "parameters", OptionKind.STRING, 'Of the plug-in: a=1 b="2 3"; not as a flag', secret=True
+            "parameters", OptionKind.STRING,
+            "The plug-in's parameters, such as a=1 b=\"2 3\"; not accepted on the command line", secret=True,
         ),
         Option(
-            "parameters_file", OptionKind.STRING, "File with them, for passwords", ("--parameters-file",)
+            "parameters_file", OptionKind.STRING,
+            "File with the plug-in's parameters; use it for passwords", ("--parameters-file",),
         ),
         Option(
-            "positional", OptionKind.STRING, "Instead, their values in order, as in ha.cf; not as a flag", secret=True
+            "positional", OptionKind.STRING,
+            "Only the values of the parameters, in the order of ha.cf; not accepted on the command line", secret=True,
         ),
         Option(
-            "method", OptionKind.SELECT, "What off does: off, or reset where the plug-in knows no off",
+            "method", OptionKind.SELECT, "How to fence: off, or reset if the plug-in has no off",
             ("-m", "--method"), default="off", choices=("off", "reset"),
         ),
         Option(

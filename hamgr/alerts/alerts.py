@@ -105,7 +105,7 @@ class Alerts:
 
     async def _try(self, outbox: Outbox, operator: str) -> pb.AlertResult:
         alert = outbox.alert
-        text = f"{operator} asked hamgr on {self._node} to show that alert {alert.name} arrives"
+        text = f"{operator} is testing alert {alert.name} on {self._node}"
         began = time.monotonic()
         try:
             await carry(alert, Message(self._cluster, alert.name, self._node, (), text_of_test=text))
@@ -118,4 +118,4 @@ class Alerts:
 
 def _ended(task: asyncio.Task[None]) -> None:
     if not task.cancelled() and (error := task.exception()) is not None:
-        log.error("this is a fault of hamgr; please report it: no more alerts come", exc_info=error)
+        log.error("this is a fault of hamgr; please report it: this node sends no more alerts", exc_info=error)

@@ -43,7 +43,7 @@ async def carry(alert: AlertConfig, message: Message) -> None:
         async with asyncio.timeout(alert.timeout):
             ended = await execution.run(command, {**ENVIRONMENT, **environment})
     except TimeoutError:
-        raise NotSent(f"no end after {alert.timeout:g} s: killed") from None
+        raise NotSent(f"did not finish within {alert.timeout:g} s: killed") from None
     except execution.CantRun as error:
         raise NotSent(str(error)) from None
     except OSError as error:

@@ -35,11 +35,18 @@ def main(argv: list[str] | None = None) -> int:
 def _main(argv: list[str] | None) -> int:
     parser = arguments.Parser(
         prog="hamgr-drbd-fence",
-        description="DRBD's handler for fence-peer; with `unfence`, for unfence-peer and after-resync-target.",
+        description=(
+            "DRBD calls this program as its fence-peer handler. Add `unfence` for the handlers unfence-peer and"
+            " after-resync-target."
+        ),
     )
     parser.add_argument("verb", nargs="?", choices=("fence", "unfence"), default="fence")
     parser.add_argument(
-        "--timeout", type=arguments.seconds, default=PATIENCE, metavar="SECONDS", help="wait so long for an answer"
+        "--timeout",
+        type=arguments.seconds,
+        default=PATIENCE,
+        metavar="SECONDS",
+        help="how long to wait for an answer (default: %(default)g)",
     )
     parser.add_argument("--socket", metavar="PATH", help="hamgrd's admin socket (or HAMGR_SOCKET)")
     parser.add_argument("--config", type=Path, metavar="FILE", help="take the admin socket from this file")
@@ -49,7 +56,9 @@ def _main(argv: list[str] | None) -> int:
         # An outdated copy is good again by its resynchronisation; there is nothing else to take back.
         return _say(f"{resource}: in sync again", 0)
     if not resource:
-        return _say("DRBD_RESOURCE is not set: this is called by DRBD, as its handler fence-peer", Answer.UNKNOWN)
+        return _say(
+            "DRBD_RESOURCE is not set: only DRBD should call this program, as its fence-peer handler", Answer.UNKNOWN
+        )
     if wrong := lacking(local_disks(resource, os.environ)):
         return _say(_waits(resource, peer, wrong), Answer.UNKNOWN)
     known, text = _ask(args, resource, peer)
@@ -62,8 +71,8 @@ def _main(argv: list[str] | None) -> int:
 
 def _waits(resource: str, peer: str, wrong: str) -> str:
     return (
-        f"{resource} here is {wrong}, not UpToDate, so {peer or 'the peer'} may have newer data: {resource} is not"
-        f" written here before DRBD is connected to {peer or 'the peer'} again. If the data there are lost for good:"
+        f"{resource} here is {wrong}, not UpToDate, so {peer or 'the peer'} may have newer data. This node does not"
+        f" write to {resource} until DRBD reconnects to {peer or 'the peer'}. If the data there is lost forever, run:"
         f" drbdadm primary --force {resource}"
     )
 

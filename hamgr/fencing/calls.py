@@ -65,7 +65,9 @@ class AgentCalls:
                 raise AgentNotRun(str(error)) from error
         hung = self._hung[device.name] = [left for left in self._hung.get(device.name, ()) if not left.done()]
         if len(hung) >= MOST_HUNG:
-            raise AgentNotRun(f"{len(hung)} killed agents of {device.name} hang in the kernel: see what they wait for")
+            raise AgentNotRun(
+                f"{len(hung)} killed agents of {device.name} hang in the kernel: check the disk or device that they use"
+            )
         try:
             ended = await run_process([str(path)], stdin, limit)
         except AgentNotRun:
@@ -110,7 +112,7 @@ class AgentCalls:
             log.warning("fence agent %s: %s", device.agent, error)
             return
         if "status" not in metadata.actions and known_agents.name(device) not in known_agents.SWITCHES_NOTHING:
-            log.warning("%s has no status action: its off is believed without being read back", device.agent)
+            log.warning("%s has no status action: hamgr trusts its off without reading the state back", device.agent)
         for same in self._config.fence_devices:
             for option, found, allowed in problems(metadata, same.options) if same.agent == device.agent else ():
                 log.error("fence device %s: option %s: found %s, allowed %s", same.name, option, found, allowed)
@@ -149,5 +151,5 @@ class AgentCalls:
             metadata = self.known.get(device.agent)
             needs = duration.least(metadata, device.options) if metadata and action in _SWITCH else 0.0
             if needs > ended.seconds:
-                how += f", and it may need {needs:g} s: set its timeout longer"
+                how += f", and it may need {needs:g} s: raise its timeout"
         return f"{device.agent} {action}: {how}" + (f": {said[-_DETAIL_LIMIT:]}" if said else "")

@@ -126,8 +126,8 @@ class DeviceWatch:
         told, one.broken = one.broken, f"{failed.check}: {failed.text}"
         if not told:
             text = (
-                f"{self._node} can't use {_named(one.device)}: {one.broken}. Mend it before {one.device.node} dies; "
-                "`fence-test` here shows it again"
+                f"{self._node} can't use {_named(one.device)}: {one.broken}. Repair it before {one.device.node} fails,"
+                " then run `fence-test` on this node"
             )
             self._tell(one.device, Kind.FENCE_DEVICE_FAILED, text)
 

@@ -67,15 +67,19 @@ async def _of_device(
 
 def _letting_in(device: FenceDeviceConfig, metadata: Metadata) -> Iterator[Fact]:
     if device.unfence and "on" not in metadata.actions:
-        yield "unfence", "true", f"false: {device.agent} has no action on that could let {device.node} in"
+        yield "unfence", "true", f"false: {device.agent} has no action on, so it can't unfence {device.node}"
     if device.unfence is False and metadata.lets_itself_in:
-        yield "unfence", "false", f"true: {device.agent} can shut out only what {device.node} has registered by it"
+        yield (
+            "unfence",
+            "false",
+            f"true: {device.agent} can fence {device.node} only after that node has registered with the device",
+        )
 
 
 def _time(device: FenceDeviceConfig, metadata: Metadata) -> Iterator[Fact]:
     needs = least(metadata, device.options)
     if device.timeout_given and device.timeout < needs:
-        why = f"{device.agent} may take so long, and an order that is killed before never counts"
+        why = f"{device.agent} may take that long, and an interrupted off never counts"
         yield "timeout", show(device.timeout), f"{show(needs)} or more, or none: {why}"
 
 
@@ -86,9 +90,7 @@ async def _pill(device: FenceDeviceConfig) -> list[Fact]:
     needs = wait + sbd.SPARE
     if not device.timeout_given or device.timeout >= needs:
         return []
-    why = (
-        "the msgwait of its disk is the time in which the victim dies, and an order that is killed before never counts"
-    )
+    why = "the node has the disk's msgwait to reset itself, and an interrupted off never counts"
     return [("timeout", show(device.timeout), f"{show(needs)} or more, or none: {why}")]
 
 
@@ -110,7 +112,7 @@ async def _validate(device: FenceDeviceConfig, path: Path, turns: asyncio.Semaph
     if ended.code == 0:
         return []
     said = without_secrets(_reason(ended.stderr), device.options)[:_DETAIL_LIMIT]
-    return [("options", f"what {device.agent} refuses: {said or 'it does not say why'}", "what it accepts")]
+    return [("options", f"options that {device.agent} refuses: {said or 'it does not say why'}", "what it accepts")]
 
 
 def _reason(stderr: str) -> str:

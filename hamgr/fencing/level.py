@@ -38,5 +38,5 @@ def judge_level(node: str, devices: Sequence[FenceDeviceConfig], found: Mapping[
         outcome = FenceOutcome.CONFIRMED
     else:
         outcome = FenceOutcome.UNKNOWN
-        texts.append(f"nothing here proves that {node} is off: add a device that switches it to this level")
+        texts.append(f"nothing here proves that {node} is off: add a power switch to this level")
     return Judgement(outcome, "; ".join(texts))

@@ -58,7 +58,7 @@ class LockoutWatch:
                 continue
             answer = await self._runner.ask(device, "status")
             if answer.wrong and answer.wrong != told:
-                log.warning("%s does not say whether it lets this node in: %s", device.name, answer.wrong)
+                log.warning("%s does not report whether this node still has access: %s", device.name, answer.wrong)
             told = answer.wrong
             # Twice, as a device is believed everywhere.
             if answer.power == "off" and (await self._runner.ask(device, "status")).power == "off":

@@ -119,8 +119,8 @@ class Orders:
                 self._taken.add(device.name)
             return found
         why = (
-            f"{device.node} had no key on the disks, so none was taken from it: it may write all the same if it never"
-            " registered one, as hamgrd does at its start there"
+            f"{device.node} had no key on the disks, so none was removed. It may still be able to write if its hamgrd"
+            " never registered a key"
         )
         found = await self._read_back(device, replace(off, order=Order.NEEDLESS))
         return replace(found, said=found.said or why, echoes=device.name not in self._taken)
@@ -128,13 +128,13 @@ class Orders:
     async def _pill(self, device: FenceDeviceConfig) -> Evidence:
         wait = await sbd.message_wait(device)
         if wait is None:
-            return Evidence(Order.REFUSED, said="no disk of it can be read (sbd -d DISK dump)")
+            return Evidence(Order.REFUSED, said="sbd can't read any of its disks (try sbd -d DISK dump)")
         ended = await sbd.write_pill(device, wait)
         if ended.code == 0 and ended.seconds >= wait:
             # The agent's status would only repeat the pill, or say that the machine has booted since.
             return Evidence(Order.DONE, Reading.BY_ITSELF, f"by a pill that was on most disks for {wait:g} s (msgwait)")
         # Whatever sbd says, the pill may be on a disk.
-        said = f"{self._calls.said(device, 'off', ended)}; the pill wants {wait:g} s (msgwait)"
+        said = f"{self._calls.said(device, 'off', ended)}; the pill needs {wait:g} s (msgwait)"
         return Evidence(Order.INTERRUPTED, said=said)
 
     async def _off(self, device: FenceDeviceConfig) -> Evidence:

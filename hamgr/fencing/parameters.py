@@ -31,7 +31,11 @@ def problems(metadata: Metadata, options: Mapping[str, str]) -> Iterator[Fact]:
             if allowed := _allowed(known[name], value):
                 yield name, NOT_SHOWN if is_secret(name) else describe(value), allowed
         elif name.startswith("pcmk_"):
-            yield name, "an option of Pacemaker", "options of the agent; a device of hamgr is for one node as it is"
+            yield (
+                name,
+                "an option of Pacemaker",
+                "only options of the agent; in hamgr, each device already belongs to one node",
+            )
         else:
             yield name, "an unknown option", _known(name, metadata)
     for parameter in known.values():

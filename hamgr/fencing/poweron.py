@@ -59,7 +59,9 @@ class Rebooter:
         able = [device for device in switches if self._runner.switches_on(device)]
         if switches and not able:
             agents = " and ".join(dict.fromkeys(device.agent.rpartition("/")[2] for device in switches))
-            text = f"{node} is off, and {agents} can't switch it on: it is back when it was only reset, or by hand"
+            text = (
+                f"{node} is off, and {agents} can't switch it on. If it does not boot by itself, switch it on by hand"
+            )
             self._told(switches[-1], Kind.POWER_ON_FAILED, text)
         for device in reversed(able):
             wrong = "never tried"

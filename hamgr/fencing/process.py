@@ -105,7 +105,7 @@ async def _run_process(argv: Sequence[str], stdin: str, timeout: float) -> Agent
             signal_group(process.pid, signal.SIGKILL)
     if timed_out and not (await asyncio.wait({output}, timeout=DYING))[0]:
         output.add_done_callback(lambda left: left.cancelled() or left.exception())  # nobody awaits it
-        said = "it was killed, but hangs in the kernel, and may yet do its work"
+        said = "it was killed, but hangs in the kernel, and may still take effect"
         return AgentExit(None, "", said, time.monotonic() - began, output)  # the next device must have its turn
     stdout, stderr, code = await output
     said = stderr.decode(errors="replace")

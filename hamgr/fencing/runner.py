@@ -127,7 +127,7 @@ class FenceRunner:
         if judged.outcome is FenceOutcome.CONFIRMED and (wait := shutout.outlives(self._config, devices)):
             # It lives on, without its disks. Its addresses end when it sees that, or with its lease.
             await asyncio.sleep(wait)
-            detail += f"; {node} runs on, and had {wait:g} s to give up its addresses"
+            detail += f"; {node} keeps running, and had {wait:g} s to give up its addresses"
         seconds = time.monotonic() - began
         log.log(
             logging.INFO if judged.outcome is FenceOutcome.CONFIRMED else logging.ERROR,

@@ -144,8 +144,8 @@ def _secrets(config: Config, device: FenceDeviceConfig) -> Finding:
     inline = [name for name in device.options if is_secret(name)]
     if inline and _readable_by_others(config.path):
         text = (
-            f"option {inline[0]} stands in {config.path}, which everybody can read: chmod 0600 it, or put the "
-            "password into a file of its own (password_file)"
+            f"option {inline[0]} is in {config.path}, which everybody can read: chmod 0600 it, or move the password to"
+            " its own file (password_file)"
         )
         return Finding("secrets", Verdict.WARNING, text)
     return Finding("secrets", Verdict.GOOD)
@@ -186,11 +186,11 @@ def _metadata(device: FenceDeviceConfig, answer: Answer) -> tuple[set[str] | Non
         for option, found, allowed in problems(metadata, device.options)
     ]
     if "off" not in metadata.actions:
-        mistakes.append("it has no action off, which is all that hamgr asks of it")
+        mistakes.append("it has no action off, which hamgr needs")
     if mistakes:
         return metadata.actions, Finding("metadata", Verdict.FAILED, "; ".join(mistakes), answer.seconds)
     if "status" not in metadata.actions:
-        text = "it has no status action: an off is believed, and is not read back"
+        text = "it has no status action: hamgr trusts its off without reading the state back"
         return metadata.actions, Finding("metadata", Verdict.WARNING, text, answer.seconds)
     return metadata.actions, Finding("metadata", Verdict.GOOD, "", answer.seconds)
 
@@ -204,7 +204,10 @@ async def _power(
     if wrong := first.wrong or second.wrong:
         status = Finding("status", Verdict.FAILED, wrong, longest)
     elif first.power != second.power:
-        text = f"said {first.power}, then {second.power}: was {device.node} switched now? Else it can't be believed"
+        text = (
+            f"said {first.power}, then {second.power}: the device is unreliable, unless somebody just switched"
+            f" {device.node}"
+        )
         status = Finding("status", Verdict.FAILED, text, longest)
     else:
         status = Finding("status", Verdict.GOOD, f"{first.power}, twice", longest)
@@ -221,8 +224,8 @@ def _reader(device: FenceDeviceConfig) -> Finding:
     if not (missing := sbd.unwatched(device)):
         return Finding("plug", Verdict.GOOD, f"sbd on {device.node} looks for pills")
     text = (
-        f"no sbd on {device.node} looks for pills on {', '.join(missing)}: {device.node} would live on and be called"
-        " off; start sbd there, with a watchdog and these disks (SBD_DEVICE)"
+        f"no sbd on {device.node} looks for pills on {', '.join(missing)}, so {device.node} would count as off while"
+        " it still runs. Start sbd there, with a watchdog and these disks (SBD_DEVICE)"
     )
     return Finding("plug", Verdict.FAILED, text)
 
@@ -232,14 +235,14 @@ def _plug(device: FenceDeviceConfig, power: str, hearing: Hearing, own: bool) ->
     if own and known_agents.name(device) == known_agents.SBD:
         return _reader(device)
     if known_agents.name(device) in known_agents.ECHOES:
-        return Finding("plug", Verdict.SKIPPED, f"its status tells the last order, not what {device.node} does")
+        return Finding("plug", Verdict.SKIPPED, f"its status shows the last command, not the state of {device.node}")
     match hearing, power:
         case Hearing.HEARD, "on":
             return Finding("plug", Verdict.GOOD, f"on, and {device.node} runs")
         case Hearing.HEARD, _:
             text = (
-                f"it says off, and {device.node} runs: it switches ANOTHER MACHINE. Look at its address and plug; "
-                f"until that is mended, {device.node} can't be fenced, and another may be shot in its place"
+                f"it says off, and {device.node} runs: it switches ANOTHER MACHINE. Correct its address and plug."
+                f" Until then, {device.node} can't be fenced, and another machine may lose power instead"
             )
             return Finding("plug", Verdict.FAILED, text)
         case Hearing.SILENT, "on":
@@ -262,8 +265,8 @@ def _time(config: Config, tester: str, device: FenceDeviceConfig, longest: float
     lead = config.spec.lead(tester, device.node) if tester != device.node else 0.0
     if 0 < lead <= READINGS * longest:
         text = (
-            f"{text}: an off takes about {READINGS} times as long, and {device.node} waits {lead:g} s before it shoots:"
-            " two nodes that lose each other would both be switched off; make fence_delay longer, or add an arbiter"
+            f"{text}: an off takes about {READINGS} times as long, but {device.node} waits only {lead:g} s before it"
+            " fences. If the two nodes lose contact, both would be switched off. Raise fence_delay, or add an arbiter"
         )
         return Finding("time", Verdict.WARNING, text, longest)
     return Finding("time", Verdict.GOOD, text, longest)

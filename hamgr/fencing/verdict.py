@@ -78,9 +78,9 @@ def judge(evidence: Evidence) -> Judgement:
         return Judgement(outcome, reason)
     if outcome is FenceOutcome.CONFIRMED:
         # Who brings the machine back wants to know why it goes off again.
-        return Judgement(outcome, f"{reason}; an earlier order, whose end is unknown, may switch it off once more")
+        return Judgement(outcome, f"{reason}; an earlier command with an unknown result may switch it off once more")
     if evidence.order is not Order.INTERRUPTED:
-        reason += "; an earlier order, whose end is unknown, may still take effect"
+        reason += "; an earlier command with an unknown result may still take effect"
     return Judgement(FenceOutcome.UNKNOWN, reason)
 
 
@@ -88,11 +88,11 @@ def _neutral(evidence: Evidence) -> str:
     """Why the device can't know; "" if it can."""
     match evidence.reading:
         case Reading.OFF if evidence.echoes and evidence.order is Order.NEEDLESS:
-            return evidence.said or "the device only repeats an earlier order, whose end is unknown"
+            return evidence.said or "the device only repeats an earlier command with an unknown result"
         case Reading.MISSING:
             return "the device does not know the machine (missing_as_off)"
         case Reading.NOTHING:
-            return "it has nothing against it"
+            return "it allows the fencing"
     return ""
 
 

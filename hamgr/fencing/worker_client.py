@@ -52,7 +52,7 @@ class WarmWorker:
         try:
             await self.wait_ready(timeout)
         except TimeoutError:
-            log.warning("the warm fence worker is not ready after %g s; fence agents start cold", timeout)
+            log.warning("the fence worker is not ready after %g s; fence agents start more slowly without it", timeout)
 
     async def wait_ready(self, timeout: float) -> None:
         """Until it can take calls. Raises TimeoutError."""
@@ -92,7 +92,10 @@ class WarmWorker:
     async def _keep(self) -> None:
         while True:
             await self._one_life()
-            log.warning("the warm fence worker ended; starting it again in %g s, agents start cold", RESTART_PAUSE)
+            log.warning(
+                "the warm fence worker ended; it restarts in %g s. Until then, fence agents start more slowly",
+                RESTART_PAUSE,
+            )
             await asyncio.sleep(RESTART_PAUSE)
 
     async def _one_life(self) -> None:

@@ -113,7 +113,7 @@ def _put_back(ask: Ask, addresses: Iterable[bytes]) -> list[str]:
         except OSError as error:
             if error.errno != errno.EEXIST:
                 other = socket.inet_ntoa(_local(body))
-                lost.append(f"{other} went with it, and can't be put back: {error.strerror or error}")
+                lost.append(f"{other} was removed with it, and can't be put back: {error.strerror or error}")
     return lost
 
 

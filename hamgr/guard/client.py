@@ -139,7 +139,7 @@ class GuardClient:
                 for message in self._orders():
                     await asyncio.get_running_loop().sock_sendall(connection, message)
         except TimeoutError:
-            return self._lack(f"no word from the guard in {START_WAIT:g} s")
+            return self._lack(f"the guard did not answer within {START_WAIT:g} s")
         except OSError as error:
             return self._lack(f"the guard can't be started: {error.strerror or error}")
         except ValueError as error:
@@ -175,7 +175,7 @@ class GuardClient:
                 with contextlib.suppress(ValueError):
                     await self._greeted(connection)
                     self._pid = pid
-                    log.info("the guard of the last hamgrd goes on (pid %d)", pid)
+                    log.info("reusing the guard of the last hamgrd (pid %d)", pid)
                     return connection
                 connection.send(said.pack("replace"))
                 # Until it has let go of the watchdog.
@@ -223,7 +223,7 @@ class GuardClient:
         if verb == "refused":
             raise ValueError(words[0])
         if not message:
-            raise ValueError("the guard ended before its first word")
+            raise ValueError("the guard ended before it answered")
         if verb != "guard" or words[0] != said.PROTOCOL or words[2:] != self._settings.words:
             raise ValueError("a guard with other settings")
         if words[1]:
@@ -235,7 +235,7 @@ class GuardClient:
         try:
             self._connection.send(said.pack(*words))
         except OSError as error:
-            self._lost(f"it can't be told anything ({error.strerror})")
+            self._lost(f"hamgrd can't write to it ({error.strerror})")
 
     def _read(self) -> None:
         while self._connection is not None:

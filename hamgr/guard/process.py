@@ -89,7 +89,7 @@ class Guard:
             if self._watchdog is not None and at >= self._fed + self._watchdog.interval:
                 self._feed(self._watchdog, at)
         elif not self._acted:
-            self._act("hamgrd did not say in time that this node may go on")
+            self._act("hamgrd did not renew this node's lease in time")
 
     def _feed(self, watchdog: Watchdog, at: float) -> None:
         try:
@@ -154,8 +154,8 @@ class Guard:
             self._act(words[0])
         elif verb == "replace" and self._watchdog is not None and self._until != FOREVER:
             # The others count on it: what the last hamgrd ran may be running.
-            text = f"the guard of the last hamgrd keeps {self._watchdog.path} until the time that it was given is over"
-            self._say("refused", f"{text}: end hamgrd cleanly before its watchdog is changed")
+            text = f"the guard of the last hamgrd keeps {self._watchdog.path} until its deadline"
+            self._say("refused", f"{text}: stop hamgrd cleanly before you change its watchdog")
         elif verb in ("bye", "replace"):
             self._until = FOREVER
             if self._connection is not None:
@@ -199,7 +199,7 @@ class Guard:
         for text in ending.end(self._orders):
             _log(f"hamgr-guard: {text}")
         if self._watchdog is not None:
-            _log(f"hamgr-guard: {self._watchdog.path} is fed no more; it resets this machine")
+            _log(f"hamgr-guard: stopped feeding {self._watchdog.path}; the watchdog will reset this machine")
 
     def _reap(self) -> None:
         try:

@@ -33,7 +33,7 @@ class Watchdog:
     def __init__(self, path: str, timeout: float, pretimeout: float = 0.0, ioctls: bool = True) -> None:
         self.path = path
         self.interval = timeout / MEALS
-        self.identity = "fed by writing only; its time-out is believed"
+        self.identity = "write-only device; hamgr trusts the configured timeout"
         self._pings = False
         try:
             # A pipe that nobody reads must not be waited for.
@@ -54,25 +54,25 @@ class Watchdog:
             answer = fcntl.ioctl(self._descriptor, GETSUPPORT, bytes(IDENTITY.size))
         except OSError as error:
             if error.errno in (errno.ENOTTY, errno.EINVAL):
-                text = "knows no ioctl of a watchdog; what can only be written to needs watchdog_ioctl = false"
+                text = "does not support watchdog ioctls; for a write-only device, set watchdog_ioctl = false"
                 raise Unusable(f"{self.path} {text}") from None
             raise Unusable(f"{self.path}: {error.strerror}") from None
         options, _firmware, identity = IDENTITY.unpack(answer)
         self.identity = identity.rstrip(b"\0").decode(errors="replace")
         self._pings = bool(options & CAN_PING)
         if not options & MAGIC_CLOSE and not self._no_way_out():
-            text = "is stopped by the death of the program that feeds it: load its driver with nowayout=1"
+            text = "stops when the program that feeds it dies: load its driver with nowayout=1"
             raise Unusable(f"{self.path} ({self.identity}) {text}")
         if options & CAN_SET_TIMEOUT:
-            self._ask(SETTIMEOUT, int(timeout), f"takes no time-out of {timeout:g} s")
-        got = self._ask(GETTIMEOUT, 0, "does not tell its time-out")
+            self._ask(SETTIMEOUT, int(timeout), f"refuses a timeout of {timeout:g} s")
+        got = self._ask(GETTIMEOUT, 0, "does not report its timeout")
         if got > timeout:
             # Others take over when the configured time has passed: the machine must be reset by then.
             raise Unusable(f"{self.path} ({self.identity}) resets after {got} s, and not after {timeout:g} s")
         self.interval = got / MEALS
         if pretimeout:
             # Not by its options: the kernel itself (WATCHDOG_HRTIMER_PRETIMEOUT) has it for drivers that don't name it.
-            self._ask(SETPRETIMEOUT, int(pretimeout), f"takes no pretimeout of {pretimeout:g} s")
+            self._ask(SETPRETIMEOUT, int(pretimeout), f"refuses a pretimeout of {pretimeout:g} s")
 
     def _ask(self, request: int, value: int, otherwise: str) -> int:
         try:

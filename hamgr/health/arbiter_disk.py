@@ -26,5 +26,5 @@ def problems(config: Config, node: str) -> list[Problem]:
     except subprocess.TimeoutExpired:
         asked.kill()
         found = [f"{device} has not answered for {TIMEOUT:g} s"]
-    allowed = "a disk that all nodes reach, made by `hamgr disk init` for this cluster and its nodes"
+    allowed = "a disk that all nodes reach, prepared with `hamgr disk init` for this cluster and its nodes"
     return [Problem(config.path, "arbiter.disk", what, allowed) for what in found]

@@ -62,7 +62,7 @@ class HealthChecks:
             try:
                 check.take(await _fault(check))
             except NotAsked as error:
-                log.warning("health check %s counts as it did: %s", check.config.name, error)
+                log.warning("health check %s keeps its last result: %s", check.config.name, error)
             self._judge()
             await asyncio.sleep(check.config.interval)
 

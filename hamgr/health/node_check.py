@@ -132,7 +132,7 @@ def _password_files(config: Config, node: str) -> Iterator[Problem]:
     for device in config.fence_devices:
         if device.node != node:
             for fault in bad_files(device):
-                yield Problem(config.path, f"fence.{device.name}.options", fault, "a file that hamgrd alone can read")
+                yield Problem(config.path, f"fence.{device.name}.options", fault, "a file that only hamgrd can read")
 
 
 def _endings(config: Config, node: str) -> Iterator[tuple[str, str]]:
@@ -167,8 +167,8 @@ def _other_key(config: Config, speaks: int) -> Iterable[tuple[str, str]]:
     if speaks not in [key.print() for key in keys]:
         yield (
             "cluster.key_file",
-            f"{config.key_file} lacks the key that hamgrd speaks with now: after its next start no other node would"
-            " hear it; copy the file of another node",
+            f"{config.key_file} lacks the key that hamgrd uses now. After a restart, no other node would hear this"
+            " one. Copy the file from another node",
         )
 
 

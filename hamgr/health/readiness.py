@@ -167,8 +167,8 @@ class Readiness:
         for key in [key for key in now if key not in before]:
             self._tell(Kind.NOT_READY, f"{self._name} is not ready to take over: {key}: {now[key]}")
         if gone := sorted(before.keys() - now.keys()):
-            rest = f"; still to be mended: {', '.join(now)}" if now else f"; {self._name} is ready to take over"
-            self._tell(Kind.READY, f"mended on {self._name}: {', '.join(gone)}{rest}")
+            rest = f"; still to repair: {', '.join(now)}" if now else f"; {self._name} is ready to take over"
+            self._tell(Kind.READY, f"repaired on {self._name}: {', '.join(gone)}{rest}")
         if now.keys() != before.keys():
             self._send()
 
@@ -209,7 +209,7 @@ class Readiness:
             self._writing = asyncio.get_running_loop().create_future()
             self._writer.write(record, self._writing.set_result)
         if not (await asyncio.wait({self._writing}, timeout=DISK_PATIENCE))[0]:
-            return f"a write has not ended for {DISK_PATIENCE:g} s: look at the disk of {self._config.state_dir}"
+            return f"a write has been hanging for {DISK_PATIENCE:g} s: check the disk of {self._config.state_dir}"
         reason = self._writing.result()
         return f"it can't be written ({reason}): this node could not vote" if reason else ""
 
@@ -217,7 +217,7 @@ class Readiness:
         """None when it could not be done."""
         if self._hung is not None and not self._hung.done():
             others = {key: text for key, text in self._faults.items() if key != DISK}
-            return {**others, MACHINE: "a look at its files hangs: a disk or a network file system does not answer"}
+            return {**others, MACHINE: "the check of its files hangs: a disk or a network file system does not answer"}
         facts = (self._config, self._name, self._codec.keys[self._codec.active].print())
         command = ["nice", "-n", "19", sys.executable, "-m", "hamgr.health.node_check"]
         try:
@@ -240,4 +240,6 @@ def _short(text: str) -> str:
 
 def _ended(task: asyncio.Task[None]) -> None:
     if not task.cancelled() and (error := task.exception()) is not None:
-        log.error("this is a fault of hamgr; please report it: nobody looks whether this node is ready", exc_info=error)
+        log.error(
+            "this is a fault of hamgr; please report it: this node no longer checks whether it is ready", exc_info=error
+        )

@@ -99,7 +99,7 @@ def comes_back(machines: Lab) -> Iterator[None]:
 def test_a_victim_that_boots_again_is_known_by_its_new_boot(machines: Lab, agent: Agent) -> None:
     with comes_back(machines):
         done = agent("off", proof_time="30")
-    assert (done.returncode, "Off: by its own word, and it has booted since" in done.stdout) == (0, True), done.stderr
+    assert (done.returncode, "Off: acknowledged, and it has booted since" in done.stdout) == (0, True), done.stderr
 
 
 def test_a_snapshot_that_runs_on_is_no_new_boot(machines: Lab, agent: Agent) -> None:
@@ -107,7 +107,7 @@ def test_a_snapshot_that_runs_on_is_no_new_boot(machines: Lab, agent: Agent) -> 
     (machines.layout.disk(VICTIM) / "uptime").write_text("90000 0\n")
     with comes_back(machines):
         done = agent("off", proof_time="10", power_timeout="2")
-    assert (done.returncode, "still lives after 2 s" in done.stderr) == (1, True), done.stdout + done.stderr
+    assert (done.returncode, "still runs after 2 s" in done.stderr) == (1, True), done.stdout + done.stderr
 
 
 def test_a_power_off_that_hangs_half_way_ends_in_a_reset(machines: Lab, agent: Agent) -> None:
@@ -140,7 +140,7 @@ def test_a_victim_that_says_so_and_lives_on_is_not_fenced(machines: Lab, agent: 
     done = agent("off", power_timeout="1")
     assert done.returncode == 1
     assert "outcome unknown" in done.stderr
-    assert "still lives after 1 s" in done.stderr
+    assert "still runs after 1 s" in done.stderr
     assert was_told(machines)
     assert machines.node(VICTIM).is_on()
 
@@ -213,7 +213,7 @@ def test_a_cut_of_our_own_network_is_no_death(machines: Lab, agent: Agent) -> No
         finally:
             off.kill()
     assert off.returncode == 1
-    assert "our own network may be what is cut" in said
+    assert "this node's own network may be down" in said
 
 
 def test_a_key_that_the_victim_does_not_know_is_refused(machines: Lab, agent: Agent, tmp_path: Path) -> None:
@@ -252,7 +252,7 @@ def test_a_dead_daemon_on_a_living_machine_is_fenced_by_ssh_and_its_address_take
         prober.wait_for_answer("b")
     assert not cluster.node("a").is_on()
     confirmed = next(event for event in cluster.events("b") if event.kind == "fence-confirmed")
-    assert "by its own word, then silent" in confirmed.text
+    assert "acknowledged, then silent" in confirmed.text
 
 
 def test_a_victim_without_power_is_not_believed_to_be_off(lab, keys: Keys) -> None:

@@ -91,7 +91,7 @@ def test_a_node_that_is_shot_is_seen_to_be_replaced(lab: LabFactory) -> None:
     def shot(*more: str) -> subprocess.CompletedProcess[str]:
         return cluster.node("b").exec([*words, *more], check=False)
 
-    assert "no node shoots itself" in shot("b", "--yes").stderr
+    assert "a node can't fence itself" in shot("b", "--yes").stderr
     assert shot("z", "--yes").returncode == 2
     assert "asks for a confirmation" in shot("a").stderr
     assert cluster.node("a").is_on()
@@ -150,8 +150,8 @@ def test_a_node_that_is_switched_off_from_within_proves_its_device(lab: LabFacto
             assert "bmc-b switches b: it went off with it\n" in out
             assert cluster.node("b").is_on()
             continue
-        assert "bmc-a is to switch a, and went off with b: WRONG PLUG" in out
-        assert "bmc-b is to switch b, which is off now, and reads on: WRONG PLUG" in out
+        assert "bmc-a should switch a, but went off with b: WRONG PLUG" in out
+        assert "bmc-b should switch b, but reads on while b is off: WRONG PLUG" in out
         assert cluster.node("a").is_on()
         assert not cluster.node("b").is_on()
         # Now that b is off, its readings give the wrong device away too.

@@ -152,7 +152,7 @@ def test_the_kernel_is_told_of_the_pretimeout(node: Machine, driver: str) -> Non
 
 def test_a_pretimeout_that_is_too_long_is_refused_and_the_device_left_unarmed(node: Machine) -> None:
     load(node, "softdog")
-    assert "takes no pretimeout" in begin(node, pretimeout=str(2 * TIMEOUT))
+    assert "refuses a pretimeout" in begin(node, pretimeout=str(2 * TIMEOUT))
     node.shell("kill -KILL $(pgrep -f [g]uarded_node.py)")
     outlives(node, LONGER)
 

@@ -47,7 +47,7 @@ def judge(config: Config, node: str, state: str, before: dict[str, str], after: 
     proven, wrong = [], []
     own = [device.name for device in _of(config, node)]
     if state not in ("left", "unseen"):
-        wrong.append(f"{node} is {state}, and did not leave cleanly: its device may be off by an order, not by itself")
+        wrong.append(f"{node} is {state}, and did not leave cleanly: a fencing may have switched its device off")
     for device in config.fence_devices:
         went_off = before.get(device.name) == "on" and after.get(device.name) == "off"
         if device.node == node and device.name not in own:
@@ -55,10 +55,10 @@ def judge(config: Config, node: str, state: str, before: dict[str, str], after: 
         if device.node == node and went_off:
             proven.append(device.name)
         elif device.node == node:
-            reads = after.get(device.name) or "nothing that can be believed"
-            wrong.append(f"{device.name} is to switch {node}, which is off now, and reads {reads}: WRONG PLUG")
+            reads = after.get(device.name) or "no reliable state"
+            wrong.append(f"{device.name} should switch {node}, but reads {reads} while {node} is off: WRONG PLUG")
         elif went_off:
-            wrong.append(f"{device.name} is to switch {device.node}, and went off with {node}: WRONG PLUG")
+            wrong.append(f"{device.name} should switch {device.node}, but went off with {node}: WRONG PLUG")
     return Proof(tuple(proven), tuple(wrong))
 
 
@@ -79,7 +79,7 @@ def identify(args: argparse.Namespace, config: Config, own: str, socket: Path) -
 def hindrance(config: Config, status: Status, node: str) -> str:
     """Why the node can't be switched off now; "" if it can."""
     if node == status.node:
-        return "say it on another node, which stays on"
+        return "run this command on another node, which stays on"
     if not any(_of(config, node)):
         return f"{node} has no fence device that switches it off"
     found = next((one for one in status.nodes if one.name == node), None)
@@ -104,8 +104,8 @@ def _status(socket: Path) -> Status:
 
 def _confirmed(node: str) -> bool:
     warning = (
-        f"You will be asked to switch {node} off from within (systemctl poweroff), and its fence device must notice.\n"
-        f"Then the device is told to switch {node} on again. Nothing else is switched."
+        f"This test asks you to run `systemctl poweroff` on {node}. Its fence device must then read off.\n"
+        f"The test then switches {node} on again. It switches nothing else."
     )
     return typed_name.confirms("fence-test", warning, "node", node)
 
@@ -119,10 +119,10 @@ async def _identify(args: argparse.Namespace, config: Config, own: str, socket: 
         before = await _readings(runner, config)
         dark = [one.name for one in _of(config, node) if before[one.name] != "on"]
         if dark:
-            print(f"fence-test: {dark[0]} does not read on while {node} runs: mend that first", file=sys.stderr)
+            print(f"fence-test: {dark[0]} does not read on while {node} runs: repair that first", file=sys.stderr)
             return FAILED
         print(
-            f"Now switch {node} off, on itself: systemctl poweroff. Waiting up to {args.timeout:g} s ...",
+            f"Now switch {node} off: run `systemctl poweroff` on it. Waiting up to {args.timeout:g} s ...",
             file=sys.stderr,
         )
         after = await _wait_for_off(runner, config, node, before, until)
@@ -198,5 +198,5 @@ def _told(args: argparse.Namespace, proof: Proof, back: str) -> int:
     elif not proof.wrong:
         print(f"{args.identify} is on again, and online: hamgr online {args.identify} ends its standby")
     else:
-        print(f"{args.identify} is left as it is: switch it on by hand when that is mended")
+        print(f"{args.identify} was not switched on: correct the problem, then switch it on by hand")
     return DONE if good else FAILED

@@ -113,18 +113,18 @@ def live(args: argparse.Namespace, config: Config, own: str, socket: Path) -> in
         if why := hindrance(config, before, node):
             print(f"fence-test: --live {node}: refused: {why}", file=sys.stderr)
             return FAILED
-        if not args.yes and not _confirmed(before, node):
+        if not args.yes and not _confirmed(config, before, node):
             return FAILED if sys.stdin.isatty() else USAGE
         story = Story(node, before)
         began = time.monotonic()
         reason = _shoot_and_watch(args, stub, story, began, _order(config, before, node, own, stub))
-    return _told(args, story, reason, time.monotonic() - began)
+    return _told(args, config, story, reason, time.monotonic() - began)
 
 
 def hindrance(config: Config, status: Status, node: str) -> str:
     """Why it is not the moment to shoot; "" if nothing is known against it."""
     if node == status.node:
-        return "no node shoots itself: say it on another"
+        return "a node can't fence itself: run this command on another node"
     if config.spec.node(node).fence_levels == 0:
         return f"{node} has no fence device"
     if status.maintenance:
@@ -133,7 +133,7 @@ def hindrance(config: Config, status: Status, node: str) -> str:
         return "without a quorum nobody is fenced"
     state = next((one.state for one in status.nodes if one.name == node), "not known")
     if state != "online":
-        return f"{in_state(node, state)}; it must be online, so that its end can be seen"
+        return f"{in_state(node, state)}; it must be online, so that the test can see it go off"
     alone = [one.name for one in status.groups if one.owner == node and _only_on(config, one.name, node)]
     return f"no other node may run {', '.join(alone)}" if alone else ""
 
@@ -142,12 +142,12 @@ def _only_on(config: Config, group: str, node: str) -> bool:
     return set(config.spec.group(group).nodes or config.spec.names) == {node}
 
 
-def _confirmed(status: Status, node: str) -> bool:
+def _confirmed(config: Config, status: Status, node: str) -> bool:
     runs = [group.name for group in status.groups if group.owner == node]
     what = f"Its groups ({', '.join(runs)}) stop at once, and start elsewhere." if runs else "It runs no group."
+    then = "the cluster tries to switch it on again" if config.fence_reboots else "it stays off until you switch it on"
     warning = (
-        f"{node} will lose its power NOW, without a shutdown: what it has not written is lost. {what}\n"
-        f"Afterwards it stays off until somebody switches it on."
+        f"{node} will lose its power NOW, without a shutdown. Unwritten data will be lost.\n{what}\nAfterwards {then}."
     )
     return typed_name.confirms("fence-test", warning, "node", node)
 
@@ -239,7 +239,7 @@ def _give(order: Order, answers: queue.Queue[tuple[bool, str]]) -> None:
     try:
         answers.put(order())
     except (grpc.RpcError, OSError) as error:
-        answers.put((False, f"the order broke off: {error}"))
+        answers.put((False, f"the request was interrupted: {error}"))
 
 
 def _silent(_row: Row) -> None:
@@ -250,7 +250,7 @@ def _print(row: Row) -> None:
     print(f"{row.after * 1000:+10.1f} ms  {row.who}  {row.what}  {row.text}", flush=True)
 
 
-def _told(args: argparse.Namespace, story: Story, reason: str, seconds: float) -> int:
+def _told(args: argparse.Namespace, config: Config, story: Story, reason: str, seconds: float) -> int:
     good = not reason and not story.wrong
     if args.json:
         rows = [{"after": round(r.after, 6), "who": r.who, "what": r.what, "text": r.text} for r in story.rows]
@@ -262,6 +262,7 @@ def _told(args: argparse.Namespace, story: Story, reason: str, seconds: float) -
     if reason:
         print(f"NOT RECOVERED: {reason}")
     else:
-        print(f"all that ran runs again {seconds * 1000:.0f} ms after the order" + ("; no group had two owners" * good))
-        print(f"{story.node} is off: switch it on again")
+        print(f"the cluster recovered {seconds * 1000:.0f} ms after the request" + ("; no group had two owners" * good))
+        then = "was switched off: check that it boots again" if config.fence_reboots else "is off: switch it on again"
+        print(f"{story.node} {then}")
     return DONE if good else FAILED

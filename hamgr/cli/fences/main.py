@@ -50,24 +50,34 @@ def _main(words: list[str]) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = arguments.Parser(
         prog="fence-test",
-        description="Try every fence device of the configuration, without switching anything; or shoot a node and"
-        " watch. Exit code: 0 all is good, 1 something failed, 2 wrong usage or configuration.",
+        description=(
+            "Test every fence device in the configuration. Nothing is switched unless you pass --identify or --live."
+            " Exit codes: 0 passed, 1 failed, 2 wrong usage or configuration."
+        ),
     )
     parser.add_argument("--version", action="version", version=f"fence-test {__version__}")
-    parser.add_argument("--config", type=Path, metavar="FILE", help="the configuration (/etc/hamgr/hamgr.toml)")
-    parser.add_argument("--ha-dir", type=Path, dest="config", metavar="DIR", help="or Heartbeat's files in this one")
-    parser.add_argument("--socket", metavar="PATH", help="hamgrd's admin socket (as in the configuration)")
-    parser.add_argument("--node", default="", help="this node's name (the host name)")
-    parser.add_argument("--json", action="store_true", help="print JSON")
-    parser.add_argument("--junit", type=Path, metavar="FILE", help="write JUnit XML too")
-    parser.add_argument("--here", action="store_true", help="from this node alone, not from the others too")
     parser.add_argument(
-        "--identify", metavar="NODE", help="prove which device is this node's, by switching the node off"
+        "--config", type=Path, metavar="FILE", help="the configuration (default: /etc/hamgr/hamgr.toml)"
     )
-    parser.add_argument("--live", metavar="NODE", help="SWITCH THIS NODE OFF, and watch the cluster recover")
-    parser.add_argument("--yes", action="store_true", help="(identify, live) don't ask for the node's name")
     parser.add_argument(
-        "--timeout", type=arguments.seconds, default=120.0, metavar="S", help="(identify, live) how long to wait (120)"
+        "--ha-dir", type=Path, dest="config", metavar="DIR", help="read Heartbeat's files in DIR instead"
+    )
+    parser.add_argument("--socket", metavar="PATH", help="hamgrd's admin socket (default: from the configuration)")
+    parser.add_argument("--node", default="", help="this node's name (default: the host name)")
+    parser.add_argument("--json", action="store_true", help="print JSON")
+    parser.add_argument("--junit", type=Path, metavar="FILE", help="also write the result as JUnit XML")
+    parser.add_argument("--here", action="store_true", help="test only from this node")
+    parser.add_argument(
+        "--identify", metavar="NODE", help="find swapped cables: you shut NODE down, and its devices must read off"
+    )
+    parser.add_argument("--live", metavar="NODE", help="CUT THE POWER OF NODE, and watch the cluster recover")
+    parser.add_argument("--yes", action="store_true", help="with --identify or --live: don't ask for the node's name")
+    parser.add_argument(
+        "--timeout",
+        type=arguments.seconds,
+        default=120.0,
+        metavar="S",
+        help="with --identify or --live: seconds to wait (default: 120)",
     )
     return parser
 
@@ -101,11 +111,13 @@ def _run(args: argparse.Namespace) -> int:
 def _try_all(args: argparse.Namespace, config: Config, node: str, socket: Path) -> int:
     status = _status(socket)
     if status is None:
-        why = "hamgrd does not run here, so which other machines are on is not known, and their plugs were not checked"
+        why = (
+            "hamgrd does not run here, so the test can't tell which other machines are on; their plugs were not checked"
+        )
     elif args.here:
         why = "from this node alone, as you asked"
     elif _own_digest(status) != config.digest:
-        why = f"{config.path} is not what hamgrd runs, so it was tried from here only"
+        why = f"hamgrd does not use {config.path}, so the test ran only from this node"
     else:
         return _told(args, config, node, *_from_everywhere(config, socket))
     trials = asyncio.run(_from_here(config, node, _hearing(config, status)))

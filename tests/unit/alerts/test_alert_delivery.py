@@ -255,7 +255,7 @@ async def test_a_program_that_fails_is_told_with_what_it_said(tmp_path: Path) ->
 
 
 async def test_a_program_that_hangs_is_killed_with_its_children(tmp_path: Path) -> None:
-    with pytest.raises(NotSent, match=r"^no end after 0.5 s: killed$"):
+    with pytest.raises(NotSent, match=r"^did not finish within 0.5 s: killed$"):
         await carry(alert(program(tmp_path, f"sleep 600 & echo $! >{tmp_path}/child; sleep 600"), timeout=0.5), MESSAGE)
     child = Path("/proc", (tmp_path / "child").read_text().strip(), "stat")
     async with asyncio.timeout(30.0):

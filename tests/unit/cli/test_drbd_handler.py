@@ -89,6 +89,6 @@ def test_with_data_that_may_be_old_nobody_is_asked_and_the_log_says_what_is_awai
     )
     assert done.returncode == 1
     assert done.stderr == (
-        "hamgr-drbd-fence: r0 here is Consistent, not UpToDate, so a may have newer data: r0 is not written here before"
-        " DRBD is connected to a again. If the data there are lost for good: drbdadm primary --force r0 (1)\n"
+        "hamgr-drbd-fence: r0 here is Consistent, not UpToDate, so a may have newer data. This node does not write"
+        " to r0 until DRBD reconnects to a. If the data there is lost forever, run: drbdadm primary --force r0 (1)\n"
     )

@@ -58,14 +58,14 @@ def test_a_device_of_another_node_that_goes_off_with_it_is_a_wrong_plug(config: 
     proof = judge(config, "b", "left", ON, ON | {"left-b": "off", "bmc-a": "off"})
     assert proof.proven == ("left-b",)
     assert proof.wrong == (
-        "bmc-a is to switch a, and went off with b: WRONG PLUG",
-        "right-b is to switch b, which is off now, and reads on: WRONG PLUG",
+        "bmc-a should switch a, but went off with b: WRONG PLUG",
+        "right-b should switch b, but reads on while b is off: WRONG PLUG",
     )
 
 
 def test_a_device_that_can_t_be_read_is_not_proven(config: Config) -> None:
     (wrong,) = judge(config, "b", "left", ON, ON | {"left-b": "off", "right-b": ""}).wrong
-    assert "reads nothing that can be believed" in wrong
+    assert "reads no reliable state" in wrong
 
 
 @pytest.mark.parametrize("state", ["fenced", "dead", "online"])
@@ -80,7 +80,7 @@ def test_a_node_that_runs_something_is_left_alone(config: Config) -> None:
     arbiter = ArbiterStatus(False, False, None, False)
     good = Status("c", "a", 1, "coordinator", 1, "a", True, 2, 2, 1.0, False, arbiter, nodes, (web,), ())
     assert hindrance(config, good, "b") == ""
-    assert "say it on another node" in hindrance(config, good, "a")
+    assert "run this command on another node" in hindrance(config, good, "a")
     assert hindrance(config, good, "c") == "c has no fence device that switches it off"
     running = replace(web, owner="b", states={"b": "started"})
     assert hindrance(config, replace(good, groups=(running,)), "b") == "b runs web: hamgr standby b"

@@ -93,7 +93,7 @@ def config(tmp_path: Path) -> Config:
 def test_a_shot_at_a_bad_moment_is_refused(config: Config, tmp_path: Path) -> None:
     good = status(group("a"))
     assert hindrance(config, good, "a") == ""
-    assert hindrance(config, good, "b") == "no node shoots itself: say it on another"
+    assert hindrance(config, good, "b") == "a node can't fence itself: run this command on another node"
     assert hindrance(config, replace(good, node="a"), "b") == "b has no fence device"
     assert "in maintenance" in hindrance(config, replace(good, maintenance=True), "a")
     assert "without a quorum" in hindrance(config, replace(good, quorate=False), "a")

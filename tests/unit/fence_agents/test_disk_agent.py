@@ -162,7 +162,7 @@ def test_a_reset_that_does_not_work_is_taken_back_and_no_success(machine: Machin
     machine.boot()
     done = agent(two_ends[0])
     assert done.returncode == 1
-    assert "outcome unknown: b said that it dies, and goes on writing" in done.stderr
+    assert "outcome unknown: b acknowledged the pill, but keeps writing" in done.stderr
     assert lease_of_b(two_ends[0]).state is State.RUNNING
 
 
@@ -190,7 +190,7 @@ def test_a_reset_that_hangs_is_taken_back_too(machine: Machine, two_ends: tuple[
     machine.boot()
     done = agent(two_ends[0])
     assert done.returncode == 1
-    assert "outcome unknown: b said that it dies, and goes on writing" in done.stderr
+    assert "outcome unknown: b acknowledged the pill, but keeps writing" in done.stderr
     assert frozen.read_bytes() == b""
 
 
@@ -230,7 +230,7 @@ def test_a_lease_that_stands_proves_nothing(machine: Machine, two_ends: tuple[st
         os.kill(process, signal.SIGSTOP)
     done = agent(two_ends[0], power_timeout="2")
     assert done.returncode == 1
-    assert "outcome unknown: b did not acknowledge the pill within 2 s; its lease has stood for" in done.stderr
+    assert "outcome unknown: b did not acknowledge the pill within 2 s; its lease has not changed for" in done.stderr
     assert agent(two_ends[0], "status").returncode == 1
 
 
@@ -241,7 +241,7 @@ def test_a_death_by_an_earlier_pill_proves_nothing(machine: Machine, two_ends: t
     assert lease_of_b(two_ends[0]).state is State.DYING
     done = agent(two_ends[0])
     assert done.returncode == 1
-    assert "since an earlier pill, and nobody knows whether it runs again, without the disk" in done.stderr
+    assert "since an earlier pill; the node may be running again without the disk" in done.stderr
 
 
 def test_a_victim_that_boots_within_the_proven_time_is_fenced_and_shot_once(
@@ -265,7 +265,7 @@ def test_what_did_not_boot_after_the_pill_is_no_proof(machine: Machine, two_ends
     machine.boot()
     done = agent(two_ends[0])
     assert done.returncode == 1
-    assert "outcome unknown: b said that it dies, and goes on writing" in done.stderr
+    assert "outcome unknown: b acknowledged the pill, but keeps writing" in done.stderr
 
 
 def test_a_hamgrd_that_starts_meanwhile_gets_a_pill_of_its_own(machine: Machine, two_ends: tuple[str, str]) -> None:

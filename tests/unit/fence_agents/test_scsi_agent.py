@@ -130,7 +130,7 @@ def test_a_key_that_is_not_named_is_not_taken_for_gone(both: San, victim: str) -
     (other,) = {"a", "b"} - {victim}
     both.change(faults={both.devices[other]: "short"})
     for action in ("status", "off"):
-        assert "tells no keys, or not all" in both.refused(other, action, victim)
+        assert "did not list all keys" in both.refused(other, action, victim)
 
 
 def test_a_disk_that_does_nothing_of_what_it_confirms_is_found_out(both: San) -> None:
@@ -191,7 +191,7 @@ def test_the_proof_takes_its_time(both: San) -> None:
 
 def test_nobody_fences_itself_or_lets_another_in(both: San) -> None:
     assert "nobody fences itself" in both.refused("a", "off", "a")
-    assert "on is for itself" in both.refused("a", "on", "b")
+    assert "only on the machine that needs access" in both.refused("a", "on", "b")
     assert len(both.keys) == 2
 
 

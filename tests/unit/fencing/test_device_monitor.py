@@ -86,7 +86,7 @@ async def test_a_device_that_stops_answering_is_told_once_and_again_when_it_is_m
         bench.wrong["bmc-b"] = "no answer"
         name, kind, text = await bench.hears()
         assert (name, kind) == ("bmc-b", Kind.FENCE_DEVICE_FAILED)
-        assert text.startswith("a can't use fence device bmc-b of b: answers: no answer. Mend it before b dies")
+        assert text.startswith("a can't use fence device bmc-b of b: answers: no answer. Repair it before b fails")
         assert next(one for one in watch.status() if one.node == "b").detail == "answers: no answer"
         await bench.tries(bench.tried.qsize() + 6)
         assert bench.told.empty()

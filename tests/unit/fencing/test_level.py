@@ -116,7 +116,7 @@ async def test_a_key_that_was_never_there_was_not_taken(level: Level) -> None:
     level.log.with_name("log.key").touch()
     taken = await level.fence(rounds=2)
     assert taken.outcome is FenceOutcome.CONFIRMED, taken
-    assert "b runs on, and had 1.2 s to give up its addresses" in taken.detail
+    assert "b keeps running, and had 1.2 s to give up its addresses" in taken.detail
 
 
 async def test_an_agent_that_hangs_in_a_cancelled_order_leaves_its_end_unknown(level: Level) -> None:
@@ -131,7 +131,7 @@ async def test_an_agent_that_hangs_in_a_cancelled_order_leaves_its_end_unknown(l
     await asyncio.gather(first, return_exceptions=True)
     second = await runner.fence("b", 0)
     assert second.outcome is FenceOutcome.UNKNOWN
-    assert "an earlier order, whose end is unknown, may still take effect" in second.detail
+    assert "an earlier command with an unknown result may still take effect" in second.detail
 
 
 async def test_a_power_switch_knows_better_than_a_key_that_was_never_there(level: Level) -> None:
@@ -139,4 +139,4 @@ async def test_a_power_switch_knows_better_than_a_key_that_was_never_there(level
     level.add("power")
     result = await level.fence()
     assert result.outcome is FenceOutcome.CONFIRMED, result
-    assert "runs on" not in result.detail
+    assert "keeps running" not in result.detail

@@ -204,7 +204,7 @@ async def test_of_two_nodes_a_device_that_is_slower_than_the_other_waits_is_a_wa
     assert (await tried(slow)).finding("time").verdict is Verdict.GOOD
     found = (await tried(slow, lead=1.0)).finding("time")
     assert found.verdict is Verdict.WARNING
-    assert "an off takes about 3 times as long, and b waits 1 s before it shoots" in found.text
+    assert "an off takes about 3 times as long, but b waits only 1 s before it fences" in found.text
 
 
 async def test_a_device_that_hangs_fails_after_its_time(tmp_path: Path) -> None:
@@ -225,6 +225,6 @@ async def test_who_reads_no_pills_would_live_on(tmp_path: Path) -> None:
     sbd = Path(agent(tmp_path)).rename(tmp_path / "fence_sbd")
     own = await tried(str(sbd), tester="b", options={"devices": str(tmp_path / "disk")})
     assert own.finding("plug").verdict is Verdict.FAILED
-    assert "b would live on and be called off" in own.finding("plug").text
+    assert "b would count as off while it still runs" in own.finding("plug").text
     other = await tried(str(sbd), Hearing.HEARD, options={"devices": str(tmp_path / "disk")})
     assert other.finding("plug").verdict is Verdict.SKIPPED

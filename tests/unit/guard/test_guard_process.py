@@ -212,7 +212,7 @@ async def test_a_guard_with_a_watchdog_gives_way_only_when_nothing_may_be_runnin
     told = Told()
     second = guards(told=told, device=str(device), timeout=30.0, ioctls=False)
     await second.start()
-    assert "end hamgrd cleanly before its watchdog is changed" in told.reasons[0]
+    assert "stop hamgrd cleanly before you change its watchdog" in told.reasons[0]
     assert not gone(pid)
     assert "V" not in device.read_text(), "it is not disarmed"
     again = guards(device=str(device), timeout=60.0, ioctls=False)

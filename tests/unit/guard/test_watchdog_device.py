@@ -85,12 +85,12 @@ def test_a_driver_without_the_ping_is_written_to(monkeypatch: pytest.MonkeyPatch
     [
         (Device(EVERYTHING & ~CAN_SET_TIMEOUT), (10.0, 0.0), "resets after 60 s, and not after 10 s"),
         (Device(rounds=16), (10.0, 0.0), "resets after 16 s, and not after 10 s"),
-        (Device(), (70000.0, 0.0), "takes no time-out of 70000 s: Invalid argument"),
-        (Device(pretimes=False), (10.0, 2.0), "takes no pretimeout of 2 s: Operation not supported"),
+        (Device(), (70000.0, 0.0), "refuses a timeout of 70000 s: Invalid argument"),
+        (Device(pretimes=False), (10.0, 2.0), "refuses a pretimeout of 2 s: Operation not supported"),
         (
             Device(EVERYTHING & ~MAGIC_CLOSE),
             (10.0, 0.0),
-            "is stopped by the death of the program that feeds it: load its driver with nowayout=1",
+            "stops when the program that feeds it dies: load its driver with nowayout=1",
         ),
     ],
 )
@@ -114,7 +114,7 @@ def test_what_knows_no_ioctl_is_refused_by_the_real_kernel_unless_that_is_config
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
     try:
-        with pytest.raises(Unusable, match="knows no ioctl of a watchdog"):
+        with pytest.raises(Unusable, match="does not support watchdog ioctls"):
             Watchdog(str(pipe), 1.0)
         assert os.read(reader, 9) == b"V"
         dog = Watchdog(str(pipe), 1.0, ioctls=False)

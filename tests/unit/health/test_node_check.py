@@ -128,7 +128,7 @@ def test_what_is_wrong_is_said_once_with_its_place(
 def test_a_key_file_without_the_key_that_is_spoken_with_is_told(machine: Path) -> None:
     speaks = load_keys(machine / "key").keys[1].print()
     (machine / "key").write_text(f"1 {secrets.token_hex(32)}\n")
-    assert "after its next start no other node would hear it" in found(machine, speaks)["cluster.key_file"]
+    assert "After a restart, no other node would hear this one" in found(machine, speaks)["cluster.key_file"]
 
 
 def test_what_a_disabled_group_lacks_is_no_news(machine: Path) -> None:

@@ -119,7 +119,7 @@ async def test_what_is_wrong_stands_on_both_nodes_until_it_is_mended(machine: Pa
         (machine / "script").chmod(0o755)
         await a.readiness.examine()
         b.hears(a)
-        assert a.told[1:] == [(Kind.READY, "mended on a: group.web.resource.lsb.script; a is ready to take over")]
+        assert a.told[1:] == [(Kind.READY, "repaired on a: group.web.resource.lsb.script; a is ready to take over")]
         assert (a.unready("a"), b.unready("a")) == ((), ())
 
 
@@ -173,4 +173,4 @@ async def test_a_disk_that_hangs_holds_up_nothing(machine: Path, monkeypatch: py
         hung: Any = SimpleNamespace(write=lambda _record, _done: None)
         monkeypatch.setattr(a.readiness, "_writer", hung)
         await a.readiness.try_disk()
-        assert "a write has not ended" in a.unready("a")[0]
+        assert "a write has been hanging" in a.unready("a")[0]
