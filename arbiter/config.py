@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import ipaddress
 import re
-import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from arbiter.etcd.config import EtcdConfig, read_etcd
+from hamgr.config import toml_text
 from hamgr.config.addresses import check_address, check_name
 from hamgr.config.model import DEFAULT_ARBITER_PORT, DEFAULT_ARBITER_TLS_PORT, DEFAULT_JOIN_PORT
 from hamgr.config.problems import ConfigError, Problem, describe
@@ -66,12 +66,13 @@ def load_default(path: Path | None) -> ArbiterConfig:
 
 def load(path: Path) -> ArbiterConfig:
     """Read the file. Raises ConfigError with all of its mistakes."""
-    return build(path, _parse(path))
+    source = toml_text.text_of(toml_text.read(path), path)
+    return build(path, toml_text.tables_of(source, path), source)
 
 
-def build(path: Path, tables: dict[str, Any]) -> ArbiterConfig:
-    """As `load`, from the tables of the file."""
-    root = Table(Mistakes(path), "", tables)
+def build(path: Path, tables: dict[str, Any], source: str = "") -> ArbiterConfig:
+    """As `load`, from the tables of the file. source: their TOML, for the line numbers of messages."""
+    root = Table(Mistakes(path, toml_text.odd_texts(source)), "", tables)
     listen = root.text("listen", DEFAULT_LISTEN if "cluster" in root.values else "", check=_check_listen)
     tls_listen = root.text("tls_listen", DEFAULT_TLS_LISTEN, check=_check_listen)
     join_listen = root.text("join_listen", DEFAULT_JOIN_LISTEN, check=_check_listen)
@@ -147,16 +148,6 @@ def load_all_keys(config: ArbiterConfig) -> dict[str, Keys]:
     if problems:
         raise ConfigError(tuple(problems))
     return keys
-
-
-def _parse(path: Path) -> dict[str, Any]:
-    try:
-        return tomllib.loads(path.read_text(encoding="utf-8"))
-    except OSError as error:
-        found = f"no readable file ({error.strerror})"
-        raise ConfigError((Problem(path, "file", found, "the arbiter's configuration"),)) from error
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise ConfigError((Problem(path, "syntax", str(error), "TOML 1.0"),)) from error
 
 
 def _check_listen(value: str) -> str:

@@ -12,7 +12,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn, Protocol, TextIO
@@ -20,6 +20,7 @@ from typing import NoReturn, Protocol, TextIO
 from fence_agents.metadata import metadata_xml
 from fence_agents.options import Action, Option, OptionKind, standard_options
 from hamgr.machine.entry_point import run_command
+from hamgr.machine.text import read_input, read_password, spelled
 
 EXIT_OK = 0
 EXIT_ERROR = 1
@@ -150,10 +151,9 @@ def _password(values: Mapping[str, str], environ: Mapping[str, str]) -> str | No
     if "password_file" in values:
         path = Path(values["password_file"])
         try:
-            return path.read_text().split("\n", 1)[0].rstrip("\r")
-        except (OSError, UnicodeDecodeError) as error:
-            reason = error.strerror if isinstance(error, OSError) else "not text"
-            raise UsageError(f"password_file {path}: {reason}") from None
+            return read_password(path)
+        except OSError as error:
+            raise UsageError(f"password_file {path}: {error.strerror}") from None
     return environ.get(PASSWORD_ENVIRONMENT)
 
 
@@ -169,6 +169,7 @@ def _checked(agent: Agent, given: Mapping[str, str], environ: Mapping[str, str])
         if option.name not in values and option.default is not None:
             values[option.name] = option.default
         if option.name in values:
+            values[option.name] = spelled(values[option.name], option.choices)
             problem = option.problem(values[option.name])
             if problem:
                 mistakes.append(problem)
@@ -263,10 +264,18 @@ def run_from_process(agent: Agent) -> int:
     return run_command(agent.name, lambda: _run_until_signal(agent), usage=EXIT_ERROR, interrupted=EXIT_ERROR)
 
 
+def _input_lines() -> Iterator[str]:
+    """A generator, so that an agent that is called with flags reads nothing."""
+    try:
+        yield from read_input().split("\n")
+    except OSError as error:
+        raise UsageError(str(error)) from None
+
+
 def _run_until_signal(agent: Agent) -> int:
     signal.signal(signal.SIGTERM, _end)
     try:
-        return run(agent, sys.argv[1:], sys.stdin, sys.stdout, sys.stderr, os.environ)
+        return run(agent, sys.argv[1:], _input_lines(), sys.stdout, sys.stderr, os.environ)
     except KeyboardInterrupt:
         print(f"{agent.name}: {OUTCOME_UNKNOWN}: interrupted", file=sys.stderr)
         return EXIT_ERROR

@@ -18,6 +18,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from fence_agents.agent import FenceError, UsageError
+from hamgr.machine.text import plain, read_bytes, read_text
 
 _HOST_KEY = re.compile(r"(?P<type>[a-z0-9@.-]{1,64}) (?P<key>[A-Za-z0-9+/]{16,4096}={0,2})( .*)?")
 _FINGERPRINT = re.compile(r"SHA256:[A-Za-z0-9+/]{43}")
@@ -80,6 +81,7 @@ class Login:
         self._timeout = float(values["login_timeout"])
         self._host_key = _host_key_options(values)
         self._identity = Path(values["identity_file"])
+        self._files = [Path(values[name]) for name in ("identity_file", "known_hosts") if values.get(name)]
         if not self._identity.is_file():
             raise UsageError(f"option identity_file: {self._identity} is not there; allowed: a private key of OpenSSH")
         if shutil.which("ssh") is None:
@@ -101,7 +103,7 @@ class Login:
             if line.startswith(FAILED):
                 raise FenceError(f"{where}: {line.removeprefix(FAILED).strip()}")
             if not line:
-                raise FenceError(f"no login to {where}: {await session.why_ended()}")
+                raise FenceError(f"no login to {where}: {await session.why_ended()}{_misread(self._files)}")
             first, _, session.said = line.partition(" ")
             if first != READY:
                 raise FenceError(f"{where} answers {line[:80]!r}: check whether its sshd forces another command")
@@ -131,6 +133,15 @@ class Login:
         }
         flags = [word for name, value in options.items() for word in ("-o", f"{name}={value}")]
         return ["ssh", "-F", "none", "-T", "-x", "-a", *flags, "-p", str(self.port), "-l", self._user, "--", self.ip]
+
+
+def _misread(files: list[Path]) -> str:
+    """ssh reads these files itself, and its message does not name an editor as the cause."""
+    for file in files:
+        with contextlib.suppress(OSError):
+            if read_bytes(file) != plain(read_text(file)).encode():
+                return f"; save {file} as plain ASCII, with LF line ends and no byte-order mark"
+    return ""
 
 
 def _host_key_options(values: Mapping[str, str]) -> dict[str, str]:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from fence_agents.agent import Agent, FenceError, OutcomeUnknown, Power, UsageError, Warn, run_from_process
 from fence_agents.options import Action, Option, OptionKind
+from hamgr.machine.text import odd_sign, read_secret
 
 PROGRAM = "stonith"
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -37,10 +38,9 @@ class Plugin:
         self._parameters = _named("parameters", values.get("parameters", ""))
         if file := values.get("parameters_file"):
             try:
-                self._parameters |= _named("parameters_file", Path(file).read_text())
-            except (OSError, UnicodeDecodeError) as error:
-                reason = error.strerror if isinstance(error, OSError) else "not text"
-                raise UsageError(f"option parameters_file: {file}: {reason}") from None
+                self._parameters |= _named("parameters_file", read_secret(Path(file)))
+            except OSError as error:
+                raise UsageError(f"option parameters_file: {file}: {error.strerror}") from None
         self._positional = values.get("positional", "")
         if self._parameters and self._positional:
             raise UsageError(
@@ -137,6 +137,8 @@ def _named(option: str, text: str) -> dict[str, str]:
     for word in words:
         name, equals, value = word.partition("=")
         if not equals or not name.isidentifier():
+            if sign := odd_sign(word):
+                raise UsageError(f"option {option}: found {sign[0]}; allowed: {sign[1]}")
             raise UsageError(f'option {option}: found a word that is no name=value; allowed: a=1 b="2 3"')
         found[name] = value
     return found

@@ -19,6 +19,7 @@ from arbiter.etcd.config import EtcdConfig
 from arbiter.etcd.credentials import password_of
 from arbiter.etcd.refusal import SHUT, Refused, explained, token_is_spent, why_refused
 from arbiter.votes.store import StoreError
+from hamgr.machine.text import read_pem
 
 try:
     from aetcd import rpc
@@ -251,7 +252,7 @@ def credentials_of(config: EtcdConfig) -> grpc.ChannelCredentials | None:
 
     def content(file: Path | None) -> bytes | None:
         try:
-            return None if file is None else file.read_bytes()
+            return None if file is None else read_pem(file)
         except OSError as error:
             raise StoreError(f"etcd: {file}: {error.strerror}") from error
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import os
-import stat
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import AnyStr
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -14,6 +13,7 @@ from cryptography.hazmat.primitives import serialization
 from arbiter.etcd.config import EtcdConfig
 from arbiter.votes.store import StoreError
 from hamgr.config.problems import Problem
+from hamgr.machine.text import TextError, read_pem, read_secret, readable_mode
 
 PRIVATE = 0o077
 """Mode bits that a file with a secret must not have."""
@@ -33,10 +33,9 @@ def password_of(config: EtcdConfig) -> str:
     file = config.password_file
     assert file is not None, "a user without a password file"
     try:
-        return file.read_text().strip()
-    except (OSError, UnicodeDecodeError) as error:
-        why = error.strerror if isinstance(error, OSError) else "it is no text"
-        raise StoreError(f"etcd.password_file {file}: {why}") from error
+        return read_secret(file).strip()
+    except OSError as error:
+        raise StoreError(f"etcd.password_file {file}: {error.strerror}") from error
 
 
 def problems(config: EtcdConfig, path: Path) -> Iterator[Problem]:
@@ -54,12 +53,13 @@ def problems(config: EtcdConfig, path: Path) -> Iterator[Problem]:
                 yield Problem(path, f"etcd.{name}", wrong.found, wrong.allowed)
 
 
-def _content(file: Path | None, private: bool = False) -> bytes:
+def _content(file: Path | None, read: Callable[[Path], AnyStr], private: bool = False) -> AnyStr:
     assert file is not None, "asked for by its name"
     try:
-        with file.open("rb") as opened:
-            mode = stat.S_IMODE(os.fstat(opened.fileno()).st_mode)
-            content = opened.read()
+        content = read(file)
+        mode = readable_mode(file)
+    except TextError as error:
+        raise _Unusable(f"{error.found} in {file} ({error.where})", error.allowed) from error
     except OSError as error:
         raise _Unusable(f"{file}: {error.strerror}", "a file that hamgr-arbiter can read") from error
     if private and mode & PRIVATE:
@@ -69,7 +69,7 @@ def _content(file: Path | None, private: bool = False) -> bytes:
 
 def _certificates(file: Path | None) -> list[x509.Certificate]:
     try:
-        return x509.load_pem_x509_certificates(_content(file))
+        return x509.load_pem_x509_certificates(_content(file, read_pem))
     except ValueError as error:
         raise _Unusable(f"{file}, without a certificate in it", PEM) from error
 
@@ -83,7 +83,7 @@ def _check_certificate(config: EtcdConfig) -> None:
 
 
 def _check_key(config: EtcdConfig) -> None:
-    content = _content(config.key, private=True)
+    content = _content(config.key, read_pem, private=True)
     try:
         public = serialization.load_pem_private_key(content, None).public_key()
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
@@ -97,5 +97,5 @@ def _check_key(config: EtcdConfig) -> None:
 
 
 def _check_password(config: EtcdConfig) -> None:
-    if not _content(config.password_file, private=True).strip():
+    if not _content(config.password_file, read_secret, private=True).strip():
         raise _Unusable(f"{config.password_file}, which is empty", f"the password of {config.user}")

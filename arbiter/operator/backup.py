@@ -17,8 +17,12 @@ from arbiter.votes.store import SqliteStore
 from hamgr.core.tiebreak.decide import VoteBook
 from hamgr.core.tiebreak.records import ENOUGH, put_back
 from hamgr.machine.files import write_private
+from hamgr.machine.text import read_text
 from hamgr.machine.typed_name import confirms
 from hamgr.state.json_format import state_from_json, state_to_json
+
+MOST_PIPED = 128 << 20
+"""Bytes of a backup from a pipe or a device. A regular file has no limit: every backup must be restorable."""
 
 FORMAT = 1
 
@@ -90,10 +94,10 @@ def restore(config: ArbiterConfig, args: argparse.Namespace) -> int:
 
 def _read(file: Path) -> tuple[dict[str, Any], str]:
     try:
-        found = json.loads(file.read_text(encoding="utf-8"))
+        found = json.loads(read_text(file, max(file.stat().st_size, MOST_PIPED)))
     except OSError as error:
         raise BadBackup(f"{file}: {error.strerror}") from None
-    except ValueError:
+    except (ValueError, RecursionError):
         raise BadBackup(f"{file}: found no backup, allowed a file from `hamgr-arbiter backup`") from None
     if not isinstance(found, dict) or found.get("format") != FORMAT:
         raise BadBackup(f"{file}: found another format, allowed a file from `hamgr-arbiter backup`")

@@ -23,6 +23,7 @@ from hamgr.config.change.difference import Change, change, impossible
 from hamgr.config.change.switch_config import keep_running_text, unwritable
 from hamgr.config.local import check_local
 from hamgr.config.model import Config
+from hamgr.config.portable import portable
 from hamgr.config.problems import ConfigError, Problem
 from hamgr.config.toml import digest, parse
 from hamgr.core.effects import StagedRecord
@@ -108,7 +109,7 @@ class PushHandler:
     async def stage(self, text: bytes, check_only: bool) -> Staged:
         """Have every node check it, and keep it (not with check_only)."""
         try:
-            new = await asyncio.to_thread(parse, text, self._config.path, RESOURCE_KINDS)
+            text, new = await asyncio.to_thread(portable, text, self._config.path, RESOURCE_KINDS)
             chunks = await self._pack(text, check_only)
         except ConfigError as error:
             return Staged("", (Verdict(self._node, tuple(map(str, error.problems))),))

@@ -8,13 +8,16 @@ import http.client
 import json
 import os
 import smtplib
-import ssl
 import sys
 from email.message import EmailMessage
 from email.utils import formatdate, make_msgid
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
+
+from hamgr.config.secrets import SENT_AS
+from hamgr.machine.text import read_token, readable_mode
+from hamgr.machine.trust import trusting
 
 LONGEST_SUBJECT = 200
 SIGNATURE = "X-Hamgr-Signature"
@@ -61,16 +64,16 @@ def _mail(order: dict[str, Any], to: dict[str, Any]) -> None:
     mail["Message-ID"] = make_msgid(domain=to["sender"].rpartition("@")[2])
     mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: so that no robot answers
     mail.set_content(order["text"])
-    password = _secret(to["password_file"])
+    password = _secret(to, "password_file")
     # A limit for each step; the whole has one too, which ends this process.
     options: dict[str, Any] = {"host": to["host"], "port": to["port"], "timeout": order["timeout"]}
     if to["tls"]:
-        server: smtplib.SMTP = smtplib.SMTP_SSL(**options, context=_trust(to["ca_file"]))
+        server: smtplib.SMTP = smtplib.SMTP_SSL(**options, context=trusting(to["ca_file"]))
     else:
         server = smtplib.SMTP(**options)
     with server:
         if to["starttls"]:
-            server.starttls(context=_trust(to["ca_file"]))
+            server.starttls(context=trusting(to["ca_file"]))
         if to["user"]:
             server.login(to["user"], password)
         refused = server.send_message(mail)
@@ -83,14 +86,14 @@ def _post(order: dict[str, Any], to: dict[str, Any]) -> None:
     body = json.dumps(order["json"]).encode()
     headers = {"Content-Type": "application/json", "User-Agent": "hamgr", **to["headers"]}
     if to["token_file"]:
-        headers["Authorization"] = f"Bearer {_secret(to['token_file'])}"
+        headers["Authorization"] = f"Bearer {_secret(to, 'token_file')}"
     if to["secret_file"]:
-        digest = hmac.new(_secret(to["secret_file"]).encode(), body, hashlib.sha256).hexdigest()
+        digest = hmac.new(_secret(to, "secret_file").encode(), body, hashlib.sha256).hexdigest()
         headers[SIGNATURE] = f"sha256={digest}"
     assert url.hostname is not None
     if url.scheme == "https":
         server: http.client.HTTPConnection = http.client.HTTPSConnection(
-            url.hostname, url.port, timeout=order["timeout"], context=_trust(to["ca_file"])
+            url.hostname, url.port, timeout=order["timeout"], context=trusting(to["ca_file"])
         )
     else:
         server = http.client.HTTPConnection(url.hostname, url.port, timeout=order["timeout"])
@@ -104,19 +107,14 @@ def _post(order: dict[str, Any], to: dict[str, Any]) -> None:
         raise Refused(f"{answer.status} {answer.reason}" + (f": {said}" if said else ""))
 
 
-def _trust(ca_file: str | None) -> ssl.SSLContext:
-    return ssl.create_default_context(cafile=ca_file or None)
-
-
-def _secret(file: str | None) -> str:
+def _secret(to: dict[str, Any], key: str) -> str:
     """The first line of a file that only its owner can read; "" without a file."""
-    if not file:
+    if not to[key]:
         return ""
-    with Path(file).open(encoding="utf-8") as opened:
-        mode = os.fstat(opened.fileno()).st_mode & 0o777
-        if mode & 0o077:
-            raise Refused(f"{file} has mode {mode:04o} and others can read it; it must be 0600")
-        return opened.readline().strip()
+    file = Path(to[key])
+    if (mode := readable_mode(file)) & 0o077:
+        raise Refused(f"{file} has mode {mode:04o} and others can read it; it must be 0600")
+    return read_token(file, SENT_AS[key])
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
+from hamgr.config import toml_text
 from hamgr.config.addresses import check_node_name, split_port
 from hamgr.config.model import DEFAULT_ARBITER_TLS_PORT, DEFAULT_CONFIG
 from hamgr.config.problems import ConfigError
@@ -19,6 +20,7 @@ from hamgr.links.identity import DEFAULT_IDENTITY, Identity, IdentityError, read
 from hamgr.links.stream import target
 from hamgr.links.token import TokenError, parse_token
 from hamgr.machine.files import write_private
+from hamgr.machine.text import read_input
 from hamgr.machine.words import utc_minute
 
 
@@ -81,7 +83,7 @@ def _place(args: argparse.Namespace) -> _Place:
 def _join(args: argparse.Namespace, place: _Place) -> int:
     from hamgr.arbiter_session import joining
 
-    token = parse_token(sys.stdin.read() if args.token == "-" else args.token)
+    token = parse_token(read_input() if args.token == "-" else args.token)
     if place.cluster and token.cluster != place.cluster:
         text = f"the token is for cluster {token.cluster}, and {config_path(args)} is of {place.cluster}"
         print(f"hamgr join: {text}", file=sys.stderr)
@@ -128,7 +130,7 @@ def _changed(args: argparse.Namespace, sessions: Sequence[str], path: Path) -> t
     file = config_path(args)
     if file.is_dir():
         raise Unwritable(f"--write: {file} is a directory of Heartbeat's; put the lines into its hamgr.toml by hand")
-    old = file.read_text()
+    old = toml_text.text_of(toml_text.read(file), file)
     try:
         new = with_arbiter(old, sessions, str(path))
     except EditError as error:

@@ -24,6 +24,7 @@ from hamgr.links.issuing import (
     usage,
 )
 from hamgr.machine.files import create_file, replace_file
+from hamgr.machine.text import read_pem
 
 
 def tls(args: argparse.Namespace) -> int:
@@ -52,8 +53,8 @@ def _authority(directory: Path) -> int:
 
 
 def _issue(directory: Path, node: str, days: int) -> int:
-    authority = x509.load_pem_x509_certificate((directory / "ca.pem").read_bytes())
-    signer = serialization.load_pem_private_key((directory / "ca.key").read_bytes(), None)
+    authority = x509.load_pem_x509_certificate(read_pem(directory / "ca.pem"))
+    signer = serialization.load_pem_private_key(read_pem(directory / "ca.key"), None)
     if not isinstance(signer, Secret):
         raise ValueError(f"{directory}/ca.key: found another kind of key, allowed the one of `hamgr tls ca`")
     secret = new_secret()

@@ -20,6 +20,7 @@ class Option(Protocol):
 
     check: returns what is allowed, as a phrase, when the value is wrong, and "" or None when it is right
     (raising ValueError with the phrase is as good); None: any value of the type will do.
+    words: the values that may be written in any letter case.
     """
 
     @property
@@ -32,6 +33,8 @@ class Option(Protocol):
     def default(self) -> Any: ...
     @property
     def check(self) -> Callable[[Any], str | None] | None: ...
+    @property
+    def words(self) -> Sequence[str]: ...
 
 
 class Kind(Protocol):

@@ -14,8 +14,10 @@ from hamgr.config.durations import show
 from hamgr.config.kinds import Fact, Kinds
 from hamgr.config.model import AlertConfig, Config, ResourceConfig, SelfFence
 from hamgr.config.problems import ConfigWarning, Problem, describe
+from hamgr.config.secrets import HIDDEN_SIGN, SENT_AS
 from hamgr.config.toml import known_node
 from hamgr.machine.first_look import has_address
+from hamgr.machine.text import odd_sign, read_password, read_token, readable_mode
 
 ARBITER_CONNECT = 1.0
 """Seconds within which an arbiter must take a connection."""
@@ -77,7 +79,22 @@ def examine_warnings(
         too_short = _too_short(resource, kinds[resource.kind].advised_timeouts(resource.options))
         found += [ConfigWarning(config.path, f"{prefix}.{option}", text) for option, text in too_short]
     found += [ConfigWarning(config.path, *facts) for facts in _longer_than(daemons_stop(), config, node)]
-    return [*found, *(ConfigWarning(config.path, *facts) for facts in _arbiters(config))]
+    return [*found, *(ConfigWarning(config.path, *facts) for facts in (*_odd_passwords(config), *_arbiters(config)))]
+
+
+def _odd_passwords(config: Config) -> Iterator[tuple[str, str]]:
+    """Characters that copying from a web page adds to a password. They may be meant, so hamgr keeps them."""
+    files = {
+        f"fence.{one.name}.options.password_file": one.options.get("password_file") for one in config.fence_devices
+    }
+    for key, file in files.items():
+        try:
+            password = read_password(Path(file)) if file else ""
+        except OSError:
+            continue  # `hamgr.fencing.trial` reports it
+        if odd_sign(password) or password != password.strip():
+            found = HIDDEN_SIGN[0] if odd_sign(password) else "a blank at its start or end"
+            yield key, f"line 1 of {file} has {found}, which counts as part of the password. Did you mean that?"
 
 
 def _too_short(resource: ResourceConfig, needs: Mapping[str, float]) -> Iterator[tuple[str, str]]:
@@ -162,8 +179,9 @@ def _alert_faults(alert: AlertConfig) -> Iterator[tuple[str, str]]:
         if file is None:
             continue
         try:
-            with file.open("rb"):
-                mode = file.stat().st_mode & 0o777
+            mode = readable_mode(file)
+            if key in SENT_AS and file.is_file():
+                read_token(file, SENT_AS[key])
         except OSError as error:
             yield table + key, f"{file}: {error.strerror}"
             continue
@@ -174,8 +192,7 @@ def _alert_faults(alert: AlertConfig) -> Iterator[tuple[str, str]]:
 def _key_file(config: Config) -> Iterator[tuple[str, str, str]]:
     key, file = "cluster.key_file", config.key_file
     try:
-        with file.open("rb"):
-            mode = file.stat().st_mode & 0o777
+        mode = readable_mode(file)
     except OSError as error:
         yield key, f"{file}: {error.strerror}", "a key file, made by `hamgr key`, the same on all nodes"
         return
@@ -187,8 +204,7 @@ def _certificates(config: Config) -> Iterator[tuple[str, str, str]]:
     for key in ("ca", "certificate", "key") if config.tls is not None else ():
         file: Path = getattr(config.tls, key)
         try:
-            with file.open("rb"):
-                pass
+            readable_mode(file)
         except OSError as error:
             yield f"tls.{key}", f"{file}: {error.strerror}", "a PEM file that hamgrd can read"
 

@@ -291,6 +291,8 @@ class Config:
     sites: tuple[SiteConfig, ...] = ()
     tls: TlsConfig | None = None
     alerts: tuple[AlertConfig, ...] = ()
+    doubts: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """Keys whose values are valid but probably mistyped, each with a question for the administrator."""
     preferred: bool = True
     """hamgrd is scheduled before ordinary programs, if it may be."""
     realtime: bool = False

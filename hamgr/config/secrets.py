@@ -13,7 +13,13 @@ if TYPE_CHECKING:
 
 NOT_SHOWN = "a value that is not shown"
 
-_SECRET = re.compile("pass|secret|token|key|community|_kg$|^parameters$|^positional$")
+HIDDEN_SIGN = ("a typographic space, quote or dash", "the plain character")
+"""In place of `odd_sign`, which would tell one character of a password that is in use."""
+
+SENT_AS = {"password_file": "ascii", "token_file": "latin-1", "secret_file": "utf-8"}
+"""The secrets of alerts, and the encodings in which smtplib, an HTTP header and the signature take them."""
+
+_SECRET = re.compile("pass|secret|token|key|community|_kg$|^parameters$|^positional$", re.IGNORECASE)
 _NOT_ITSELF = ("_file", "_script", "_path")
 """Endings of options that say where a secret is, and are none themselves."""
 
@@ -28,13 +34,15 @@ _WORDS = frozenset({"parameters", "positional"})
 
 
 def is_secret(option: str) -> bool:
-    return _SECRET.search(option) is not None and not option.endswith(_NOT_ITSELF)
+    return _SECRET.search(option) is not None and not option.lower().endswith(_NOT_ITSELF)
 
 
 def described(table: str, key: str, value: object) -> str:
     """A value of hamgr.toml for a message, without what may be a secret. table: where the key is: "fence.b.options"."""
     if key == "webhook" and isinstance(value, str):
         return describe(_URL.sub(r"\1\2", value, count=1))
+    if key in ("password_file", "token_file", "secret_file") and not str(value).startswith("/"):
+        return NOT_SHOWN  # people put the password itself here
     may_be_secret = key in _HOLDERS or (is_secret(key) and table != "tls")  # [tls] names files
     return NOT_SHOWN if may_be_secret and not isinstance(value, dict) else describe(value)
 

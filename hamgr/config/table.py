@@ -8,14 +8,15 @@ from __future__ import annotations
 import difflib
 import itertools
 import re
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from hamgr.config import durations
-from hamgr.config.problems import Problem, describe
-from hamgr.config.secrets import described
+from hamgr.config.problems import ConfigError, Problem, describe
+from hamgr.config.secrets import HIDDEN_SIGN, described, is_secret
 from hamgr.core.cluster import MIN_DURATION
+from hamgr.machine.text import odd_sign, spelled
 
 T = TypeVar("T")
 
@@ -26,18 +27,50 @@ SHOWN = 30
 FEW = 100
 """Mistakes for each of which it is looked up what was meant. That takes time, and of more nobody reads it."""
 
+MOST_MISTAKES = 1000
+"""The reading stops here: a generated file can have millions."""
+
+_LONGEST_NAME = 200
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
 
 class Mistakes:
-    """The list of mistakes of one file."""
+    """The mistakes of one file, and the doubts about it. odd_texts: from `hamgr.config.toml_text`."""
 
-    def __init__(self, file: Path) -> None:
+    def __init__(self, file: Path, odd_texts: Mapping[str, int] | None = None) -> None:
         self.file = file
         self.problems: list[Problem] = []
+        self.doubts: dict[str, str] = {}
+        self._odd = odd_texts or {}
 
-    def note(self, key: str, found: str, allowed: str) -> None:
+    def note(self, key: str, found: str, allowed: str, value: object = None) -> None:
+        """value: the wrong one, which `found` may hide. Raises ConfigError when the file has too many mistakes."""
+        if len(self.problems) >= MOST_MISTAKES:
+            self.stop("the file", f"more than {MOST_MISTAKES} mistakes", "none: correct these, then check again")
+        for text in itertools.islice(self._odd, FEW):
+            if (text == value or describe(text) in key + found) and (sign := odd_sign(text)):
+                found += f" with {sign[0]} in line {self._odd[text]}"
+                allowed += f" (type {sign[1]})"
+                break
         self.problems.append(Problem(self.file, key, found, allowed))
+
+    def stop(self, key: str, found: str, allowed: str) -> NoReturn:
+        """Note a mistake, and read no further."""
+        raise ConfigError((*self.problems, Problem(self.file, key, found, allowed)))
+
+    def doubt_signs(self, key: str, value: object) -> None:
+        """Ask about each sign of a word processor in a value that hamgr takes as it is, such as an argument."""
+        if not self._odd:
+            return
+        if isinstance(value, dict):
+            for name, one in value.items():
+                self.doubt_signs(key_of(key, name), one)
+        elif isinstance(value, list):
+            for number, one in enumerate(value, 1):
+                self.doubt_signs(f"{key}[{number}]", one)
+        elif isinstance(value, str) and value in self._odd and (sign := odd_sign(value)):
+            found, meant = HIDDEN_SIGN if is_secret(key.rpartition(".")[2]) else sign
+            self.doubts[key] = f"line {self._odd[value]} has {found}, and hamgr uses it as it is. Did you mean {meant}?"
 
     def meant(self, word: str, known: Collection[str]) -> str:
         """What may have been meant, to put behind what is allowed."""
@@ -58,7 +91,25 @@ class Table:
 
     def wrong(self, name: str, allowed: str) -> None:
         found = described(self.path, name, self.values[name]) if name in self.values else MISSING
-        self.mistakes.note(self.key(name), found, allowed)
+        self.mistakes.note(self.key(name), found, allowed, self.values.get(name))
+
+    def respell(self, name: str, words: Collection[str]) -> None:
+        """Write a value, or each item of it, as `words` has it: "udp" for "UDP"."""
+        value = self.values.get(name)
+        if isinstance(value, str):
+            self.values[name] = spelled(value, words)
+        elif isinstance(value, list):
+            self.values[name] = [spelled(one, words) if isinstance(one, str) else one for one in value]
+
+    def seconds(self, name: str) -> float:
+        """The duration under a key that is there. Raises ValueError with what is allowed."""
+        value = self.values[name]
+        found = durations.parse(value)
+        if isinstance(value, str):
+            self.values[name] = durations.standard(value)
+        if question := durations.doubt(name, value):
+            self.mistakes.doubts[self.key(name)] = question
+        return found
 
     def take(self, name: str, default: T, convert: Callable[[Any], T], required: str = "") -> T:
         """The converted value; `convert` raises ValueError with what is allowed."""
@@ -89,6 +140,7 @@ class Table:
 
     def choice(self, name: str, default: str, allowed: Collection[str], *, required: bool = False) -> str:
         phrase = either(allowed)
+        self.respell(name, allowed)
 
         def convert(value: Any) -> str:
             if not isinstance(value, str):
@@ -118,8 +170,8 @@ class Table:
     def optional_duration(self, name: str, low: float = MIN_DURATION) -> float | None:
         """Seconds; None when it isn't given or is wrong."""
 
-        def convert(value: Any) -> float:
-            seconds = durations.parse(value)
+        def convert(_value: Any) -> float:
+            seconds = self.seconds(name)
             if seconds < low:
                 raise ValueError(f"a duration from {durations.show(low)} up")
             return seconds
@@ -183,7 +235,7 @@ class Table:
         """Note every key that no reader asked for."""
         for name in self.values:
             if name not in self._known:
-                allowed = "one of " + ", ".join(self._known) + did_you_mean(name, self._known)
+                allowed = "one of " + ", ".join(self._known) + self.mistakes.meant(name, self._known)
                 self.mistakes.note(self.key(name), "an unknown key", allowed)
 
 
@@ -202,7 +254,7 @@ def either(words: Collection[str]) -> str:
 
 
 def did_you_mean(word: str, known: Collection[str]) -> str:
-    near = difflib.get_close_matches(word, list(known), 1)
+    near = difflib.get_close_matches(spelled(word[:_LONGEST_NAME], known), list(known), 1)
     return f' (did you mean "{near[0]}"?)' if near else ""
 
 

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-import tomllib
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from hamgr.config import addresses
+from hamgr.config import addresses, toml_text
 from hamgr.config.kinds import Kinds
 from hamgr.config.model import (
     DEFAULT_ADMIN_SOCKET,
@@ -24,7 +23,7 @@ from hamgr.config.model import (
     TlsConfig,
 )
 from hamgr.config.problems import ConfigError, Problem, describe
-from hamgr.config.table import Mistakes, Table, did_you_mean, either
+from hamgr.config.table import FEW, Mistakes, Table, did_you_mean, either
 from hamgr.config.tables import (
     alerts,
     arbiter,
@@ -66,21 +65,26 @@ _TLS_FILES = ("ca", "certificate", "key")
 def load(path: Path, kinds: Kinds | None = None) -> Config:
     """The configuration in `path`. kinds: the registry of resource kinds; without it, the options of resources
     are taken unchecked. Raises ConfigError with every mistake."""
-    return parse(_content(path), path, kinds)
+    return parse(toml_text.read(path), path, kinds)
 
 
 def parse(text: bytes, path: Path, kinds: Kinds | None = None) -> Config:
     """As `load`, of what is or shall be in `path`."""
-    return replace(build(path, _tables(text, path), kinds, digest(text)), text=text)
+    source = toml_text.text_of(text, path)
+    return replace(build(path, toml_text.tables_of(source, path), kinds, digest(text), source), text=text)
 
 
-def build(path: Path, tables: dict[str, Any], kinds: Kinds | None, digest_of_text: str) -> Config:
-    """As `load`, from the tables of a file, or from tables that were made of files of another form."""
-    mistakes = Mistakes(path)
+def build(path: Path, tables: dict[str, Any], kinds: Kinds | None, digest_of_text: str, source: str = "") -> Config:
+    """As `load`, from the tables of a file, or from tables that were made of files of another form.
+
+    source: the TOML of the tables, for the line numbers of messages. `tables` get the standard spelling of each value.
+    """
+    mistakes = Mistakes(path, toml_text.odd_texts(source))
     config = _read(Table(mistakes, "", tables), path, kinds, digest_of_text)
     if mistakes.problems:
         raise ConfigError(tuple(mistakes.problems))
-    return config
+    mistakes.doubt_signs("", tables)
+    return replace(config, doubts=tuple(mistakes.doubts.items()))
 
 
 def digest(text: bytes) -> str:
@@ -90,29 +94,7 @@ def digest(text: bytes) -> str:
 
 def tables_in(path: Path) -> dict[str, Any]:
     """The tables of a TOML file, whatever they are. Raises ConfigError."""
-    return _tables(_content(path), path)
-
-
-def _content(path: Path) -> bytes:
-    try:
-        return path.read_bytes()
-    except OSError as error:
-        raise _unusable(path, error.strerror or str(error), "a file that can be read") from None
-
-
-def _tables(text: bytes, path: Path) -> dict[str, Any]:
-    try:
-        return tomllib.loads(text.decode())
-    except UnicodeDecodeError as error:
-        raise _unusable(path, f"a byte that is not UTF-8 at {error.start}", "TOML, which is UTF-8") from None
-    except RecursionError:
-        raise _unusable(path, "tables or arrays nested too deeply", "TOML as in docs/example.toml") from None
-    except ValueError as error:  # TOMLDecodeError says the line and the column; int() refuses huge numbers
-        raise _unusable(path, str(error), "TOML 1.0") from None
-
-
-def _unusable(path: Path, found: str, allowed: str) -> ConfigError:
-    return ConfigError((Problem(path, "the file", found, allowed),))
+    return toml_text.tables_of(toml_text.text_of(toml_text.read(path), path), path)
 
 
 def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> Config:
@@ -122,6 +104,8 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
     times = timing.read(root.table("timing"), arbiter_table, has_arbiter)
     link_tables = root.tables("link", required="at least one table [link.NAME]")
     node_tables = root.tables("node", required=f"{links.MIN_NODES} to {MAX_NODES} tables [node.NAME]")
+    if len(node_tables) > FEW:
+        root.mistakes.stop("node", f"{len(node_tables)} nodes", f"{links.MIN_NODES} to {MAX_NODES} tables [node.NAME]")
     all_links = links.read(root, link_tables, node_tables, times)
     devices = fence_devices.read(root, node_tables)
     cluster_name = cluster.text("name", required=addresses.NAME, check=addresses.check_name)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import enum
-import os
 import re
 import stat
 from collections.abc import Iterator
@@ -22,6 +21,7 @@ from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentNotRun
 from hamgr.fencing.runner import Answer, FenceRunner
 from hamgr.machine.agent_xml import MetadataError
+from hamgr.machine.text import read_password, readable_mode
 
 CHECKS = ("agent", "secrets", "metadata", "answers", "status", "plug", "time")
 """What is looked at, in this order; a check that needs an earlier one is skipped when that failed."""
@@ -157,8 +157,9 @@ def bad_files(device: FenceDeviceConfig) -> Iterator[str]:
         if not _SECRET_FILE.search(name) or not value.startswith("/"):
             continue
         try:
-            with open(value, "rb") as file:
-                mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
+            mode = readable_mode(Path(value))
+            if name == "password_file" and Path(device.agent).name.startswith("fence_hamgr_"):
+                read_password(Path(value))
         except OSError as error:
             yield f"option {name}: {value}: {error.strerror}"
             continue

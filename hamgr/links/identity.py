@@ -14,6 +14,7 @@ from typing import Any
 from hamgr.links.keys import KeyFileError, Keys, read_private
 from hamgr.links.seal import Key, Method
 from hamgr.machine.files import write_private
+from hamgr.machine.text import as_latin1, plain
 
 ARBITER_NAME = "hamgr-arbiter"
 """Whom every certificate of an arbiter names, wherever it runs. No node's certificate does."""
@@ -55,14 +56,14 @@ def read_identity(path: Path, owner: int | None = None) -> Identity:
     except KeyFileError as error:
         raise IdentityError(str(error).replace("a key file; `hamgr key new` makes one", "an identity file")) from None
     try:
-        found = json.loads(text)
+        found = json.loads(plain(as_latin1(text)))
         if found.pop("format") != FORMAT:
             raise ValueError("another format")
         for name in ("sessions", "joining"):
             found[name] = tuple(map(str, found[name]))
         identity = Identity(**found)
         _check(identity)
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError, OverflowError):
         found_there, allowed = "something else", "a file from `hamgr join TOKEN`"
         raise IdentityError(f"{path}: found {found_there}, allowed {allowed}") from None
     return identity

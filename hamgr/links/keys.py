@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hamgr.links.seal import KEY_BYTES, Key, Method
+from hamgr.machine.text import TextError, as_latin1, decode_exactly, plain
 
 EXACT = frozenset({Method.BLAKE2S, Method.CHACHA20_POLY1305})
 """Methods whose keys have exactly KEY_BYTES (RFC 7693, 2.1; RFC 8439, 2.8)."""
@@ -75,7 +76,10 @@ def read_private(path: Path, owner: int | None) -> str:
         content = file.read(MAX_FILE_BYTES + 1)
     if len(content) > MAX_FILE_BYTES:
         raise KeyFileError(path, f"more than {MAX_FILE_BYTES} bytes", f"at most {MAX_KEY_NUMBER + 1} keys")
-    return content.decode("utf-8", errors="surrogateescape")
+    try:
+        return decode_exactly(content, path)
+    except TextError as error:
+        raise KeyFileError(path, error.found, error.allowed, error.line) from None
 
 
 def _check_private(path: Path, status: os.stat_result, owner: int | None) -> None:
@@ -127,7 +131,7 @@ def is_authkeys(text: str) -> bool:
 
 def words_of(line: str) -> list[str]:
     """What a line says, without its comment."""
-    return line.split("#")[0].split()
+    return plain(as_latin1(line.split("#")[0])).split()
 
 
 def _parse(path: Path, number: int, content: list[str]) -> tuple[int, Key]:
@@ -139,7 +143,7 @@ def _parse(path: Path, number: int, content: list[str]) -> tuple[int, Key]:
     method = Method.HMAC_SHA256
     if len(content) == 3:
         # What stands in its place isn't told: it may be a key.
-        known = next((method for method in Method if method.value == content[1]), None)
+        known = next((method for method in Method if method.value == content[1].lower()), None)
         if known is None:
             methods = ", ".join(method.value for method in Method)
             raise KeyFileError(path, "no known method after the key number", f"one of {methods}", number)

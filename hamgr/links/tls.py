@@ -19,6 +19,7 @@ from hamgr.config.model import TlsConfig
 from hamgr.links.envelope import Keyring
 from hamgr.links.fallback_certificates import FallbackCertificates, is_fallback
 from hamgr.links.issuing import CLOCKS_DIFFER
+from hamgr.machine.text import TextError, read_pem
 from hamgr.machine.words import clock_here
 
 log = logging.getLogger(__name__)
@@ -101,7 +102,9 @@ def names_of(certificate: x509.Certificate) -> frozenset[str]:
 
 def _read(path: Path) -> bytes:
     try:
-        return path.read_bytes()
+        return read_pem(path)
+    except TextError as error:
+        raise TlsError(str(error)) from error
     except OSError as error:
         raise TlsError(f"{path}: found no readable file ({error.strerror}), allowed a PEM file") from error
 

@@ -8,6 +8,8 @@ import json
 import secrets
 from dataclasses import dataclass, field
 
+from hamgr.machine.text import as_latin1, plain
+
 PREFIX = "hamgr-join-"
 SECRET_BYTES = 24
 
@@ -41,7 +43,7 @@ def digest(secret: bytes) -> str:
 
 def parse_token(text: str) -> Token:
     """Raises TokenError, which doesn't repeat the text: it may hold a secret."""
-    text = text.strip()
+    text = "".join(plain(as_latin1(text)).split()).strip("\"'")  # a mail program may have wrapped or quoted it
     try:
         if not text.startswith(PREFIX):
             raise ValueError("no prefix")
@@ -49,7 +51,7 @@ def parse_token(text: str) -> Token:
         token = Token(str(cluster), tuple(map(str, joining)), _bytes(authority), _bytes(secret))
         if len(token.authority) != 32 or len(token.secret) != SECRET_BYTES or not token.joining:
             raise ValueError("a part is missing")
-    except (ValueError, TypeError):
+    except (ValueError, TypeError, RecursionError):
         raise TokenError(
             f"found no token, allowed the whole text {PREFIX}... that `hamgr-arbiter enroll` printed"
         ) from None

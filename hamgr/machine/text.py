@@ -12,16 +12,24 @@ import os
 import re
 import select
 import stat
+import sys
 import time
+from collections.abc import Collection
 from pathlib import Path
 
 MOST_BYTES = 1 << 20
+MOST_PEM_BYTES = 4 << 20
+"""A bundle of all public authorities, with their descriptions, has about 1 MiB."""
+
+UTF8 = "text that is saved as UTF-8"
 
 SPECIAL_FILE_SECONDS = 0.3
 """How long a FIFO or a device may take to end."""
 
 PIPELINE_SECONDS = 60.0
 """How long a shell's pipeline or a terminal may take. In `ssh a cat FILE | hamgr check /dev/stdin`, ssh may prompt."""
+
+_OPEN = os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK | os.O_NOCTTY
 
 _MARKS = (
     (codecs.BOM_UTF32_LE, "utf-32-le"),  # first: it begins with the mark of UTF-16
@@ -76,7 +84,7 @@ def read_text(file: Path, most: int = MOST_BYTES) -> str:
 
 def read_bytes(file: Path, most: int = MOST_BYTES) -> bytes:
     """The bytes of a file that ends, and has at most `most` of them."""
-    descriptor = os.open(file, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK | os.O_NOCTTY)
+    descriptor = os.open(file, _OPEN)
     try:
         return read_open(descriptor, file, most)
     finally:
@@ -100,7 +108,22 @@ def read_open(descriptor: int, file: Path, most: int = MOST_BYTES) -> bytes:
         if not part and (content or not stat.S_ISFIFO(mode) or not _await_more(descriptor, file, began)):
             return bytes(content)
         content += part
-    raise TextError(file, f"more than {most} bytes", f"a file of at most {_size(most)}")
+    raise _too_long(file, most)
+
+
+def read_input() -> str:
+    """Standard input, as `decode_exactly` gives it. It has no time limit: a person may be typing."""
+    content = sys.stdin.buffer.read(MOST_BYTES + 1)
+    name = Path("standard input")
+    if len(content) > MOST_BYTES:
+        raise _too_long(name, MOST_BYTES)
+    return decode_exactly(content, name)
+
+
+def readable_mode(file: Path) -> int:
+    """The permission bits of a file that this process can open. A FIFO does not block it."""
+    with open(file, "rb", opener=lambda name, _flags: os.open(name, _OPEN)) as opened:
+        return stat.S_IMODE(os.fstat(opened.fileno()).st_mode)
 
 
 def _await_more(descriptor: int, file: Path, began: float) -> bool:
@@ -115,8 +138,9 @@ def _await_more(descriptor: int, file: Path, began: float) -> bool:
     return bool(ready[0][1] & select.POLLIN)
 
 
-def _size(count: int) -> str:
-    return f"{count / (1 << 20):g} MiB" if count >= 1 << 20 else f"{count / 1024:g} KiB"
+def _too_long(file: Path, most: int) -> TextError:
+    size = f"{most / (1 << 20):g} MiB" if most >= 1 << 20 else f"{most / 1024:g} KiB"
+    return TextError(file, f"more than {most} bytes", f"a file of at most {size}")
 
 
 def decode(content: bytes, file: Path) -> str:
@@ -131,7 +155,7 @@ def decode_exactly(content: bytes, file: Path) -> str:
         text = content.decode(encoding) if encoding else content.decode("utf-8", "surrogateescape")
     except UnicodeDecodeError as error:
         line = content[: error.start].decode(encoding).count("\n") + 1
-        raise TextError(file, f"damaged {encoding[:6].upper()}", "text that is saved as UTF-8", line) from None
+        raise TextError(file, f"damaged {encoding[:6].upper()}", UTF8, line) from None
     text = text.lstrip("\ufeff")
     return text if "\n" in text else text.replace("\r", "\n")
 
@@ -177,15 +201,27 @@ def odd_sign(text: str) -> tuple[str, str] | None:
     return None
 
 
+def spelled(word: str, known: Collection[str]) -> str:
+    """The one known word that differs from `word` only by letter case, blanks around it or typography; else `word`."""
+    if word in known:
+        return word
+    wanted = plain(word).strip().lower()
+    meant = [one for one in known if one.lower() == wanted]
+    return meant[0] if len(meant) == 1 else word
+
+
 def read_secret(file: Path) -> str:
     """The text of a file with passwords or tokens. Lines end with LF, and every other sign stays as it is.
 
-    Latin-1 is refused. Only the other side knows which bytes it expects, and wrong guesses can lock an account.
+    Latin-1 is refused, unless the locale names it. Only the other side knows which bytes it expects, and wrong guesses
+    can lock an account.
     """
     text = decode_exactly(read_bytes(file), file).replace("\r\n", "\n").replace("\r", "\n")
+    if stray_byte(text) >= 0:
+        text = os.fsdecode(text.encode("utf-8", "surrogateescape"))
     if (at := stray_byte(text)) >= 0:
         line = text.count("\n", 0, at) + 1
-        raise TextError(file, "a character that is not UTF-8 (Latin-1?)", "text that is saved as UTF-8", line)
+        raise TextError(file, "a character that is not UTF-8 (Latin-1?)", UTF8, line)
     return text
 
 
@@ -194,7 +230,18 @@ def read_password(file: Path) -> str:
     return read_secret(file).partition("\n")[0]
 
 
+def read_token(file: Path, encoding: str) -> str:
+    """As `read_password`, without blanks around it, for a protocol that can send only this encoding."""
+    token = read_password(file).strip()
+    try:
+        token.encode(encoding)
+    except UnicodeEncodeError as error:
+        found, allowed = odd_sign(token[error.start]) or ("a character that can't be sent", "ASCII characters")
+        raise TextError(file, found, allowed, 1) from None
+    return token
+
+
 def read_pem(file: Path) -> bytes:
     """Certificates or a key as OpenSSL reads them: ASCII, with no blanks around a line."""
-    lines = plain(read_text(file)).split("\n")
+    lines = plain(read_text(file, MOST_PEM_BYTES)).split("\n")
     return "\n".join(line.strip() for line in lines).encode("ascii", "replace")

@@ -142,13 +142,14 @@ class Surroundings:
 @dataclass(frozen=True, slots=True)
 class Option:
     """One key of a kind. type: as in `hamgr.config.kinds.Option`. check: what is allowed, as a phrase, when the value
-    is wrong; "" when it is right."""
+    is wrong; "" when it is right. words: the values that may be written in any letter case."""
 
     name: str
     type: type
     required: bool = False
     default: Any = None
     check: Callable[[Any], str] | None = None
+    words: tuple[str, ...] = ()
 
 
 def no_facts(options: Mapping[str, OptionValue]) -> Iterable[Fact]:

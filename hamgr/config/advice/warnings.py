@@ -16,10 +16,14 @@ from hamgr.core.cluster import GroupSpec, NodeSpec
 def warnings(config: Config) -> list[ConfigWarning]:
     """All of them, in the order of the file's sections."""
     found = (
-        *(_votes, arbiters.warnings, _timing, _links, _self_fencing),
+        *(_doubts, _votes, arbiters.warnings, _timing, _links, _self_fencing),
         *(fences.warnings, fences.delays, fences.passwords, _groups, sites.warnings),
     )
     return [ConfigWarning(config.path, key, text) for check in found for key, text in check(config)]
+
+
+def _doubts(config: Config) -> Iterator[tuple[str, str]]:
+    yield from config.doubts
 
 
 def _votes(config: Config) -> Iterator[tuple[str, str]]:

@@ -99,6 +99,7 @@ def _events(table: Table) -> frozenset[Kind]:
                 raise ValueError(allowed + (did_you_mean(name, names) if isinstance(name, str) else ""))
         return frozenset(found)
 
+    table.respell("events", {*names, ALL, "default"})
     return table.take("events", frozenset(ALARMING), convert)
 
 

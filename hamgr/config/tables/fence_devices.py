@@ -21,6 +21,9 @@ HIGHEST_LEVEL = 9
 DISK_TIMEOUT = 30.0
 """Seconds for an answer to a pill, and then the proven time of the disk, which is up to 20 s on older ones."""
 
+OWN_CHOICES = ("auth", "method", "privlvl")
+"""Options of hamgr's agents that take one of a few words, all in lower case."""
+
 _RESERVED_OPTIONS = ("action", "nodename")
 
 
@@ -41,7 +44,7 @@ def read(root: Table, nodes: Collection[str]) -> tuple[FenceDeviceConfig, ...]:
                 timeout=table.duration("timeout", DISK_TIMEOUT if agent == "fence_hamgr_disk" else 20.0),
                 timeout_given="timeout" in table.values,
                 attempts=table.number("attempts", 3, 1, MOST_ATTEMPTS),
-                options=_fence_options(table.table("options")),
+                options=_fence_options(table.table("options"), agent),
                 unfence=unfence,
                 unfence_check=fabric_fence.read_check(table, unfence),
                 delay=table.duration("delay", 0.0, 0.0),
@@ -62,9 +65,11 @@ def _agent(value: str) -> str:
     return "" if "/" not in value or value.startswith("/") else "a fence agent, by name or absolute path"
 
 
-def _fence_options(table: Table) -> dict[str, str]:
+def _fence_options(table: Table, agent: str) -> dict[str, str]:
     """As the agent reads them on stdin, a line `name=value` each (ClusterLabs fence agent API)."""
     options: dict[str, str] = {}
+    for name in OWN_CHOICES if agent.rpartition("/")[2].startswith("fence_hamgr_") else ():
+        table.respell(name, [str(table.values.get(name)).lower()])
     for name, value in table.values.items():
         if name in _RESERVED_OPTIONS:
             table.wrong(name, f"any option but {' and '.join(_RESERVED_OPTIONS)}, which hamgr itself hands over")

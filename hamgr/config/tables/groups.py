@@ -50,7 +50,8 @@ def read(
         where = table.texts("nodes", (), "an array of node names")
         for node in where:
             if node not in nodes:
-                table.mistakes.note(table.key("nodes"), describe(node), either(nodes) + did_you_mean(node, nodes))
+                allowed = either(nodes) + table.mistakes.meant(node, nodes)
+                table.mistakes.note(table.key("nodes"), describe(node), allowed)
         resources = _resources(table, kinds)
         needs = capacity.read(table, "needs", 1)
         capacity.check(table, needs, where, nodes)
@@ -159,6 +160,7 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
     found: list[ResourceConfig] = []
     names: set[str] = set()
     for table in group.array("resource", required=f"at least one resource [[{group.path}.resource]]"):
+        table.respell("kind", kinds or [str(table.values.get("kind")).lower()])
         kind = table.text("kind", required=either(kinds) if kinds is not None else "a resource kind")
         if kinds is not None and kind and kind not in kinds:
             table.wrong("kind", either(kinds) + did_you_mean(kind, kinds))
@@ -183,7 +185,8 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
 def _options(table: Table, kind: Kind) -> dict[str, Any]:
     options: dict[str, Any] = {}
     for option in kind.options:
-        value = table.take(option.name, option.default, _converter(option), _required(option))
+        table.respell(option.name, option.words)
+        value = table.take(option.name, option.default, _converter(table, option), _required(option))
         if value is not None:
             options[option.name] = value
     return options
@@ -193,10 +196,10 @@ def _required(option: Option) -> str:
     return _TYPES[option.type] if option.required else ""
 
 
-def _converter(option: Option) -> Any:
+def _converter(table: Table, option: Option) -> Any:
     def convert(value: Any) -> Any:
         if option.type is float:
-            value = durations.parse(value)
+            value = table.seconds(option.name)
         elif option.type is dict and isinstance(value, dict):
             value = {key: _plain(one) for key, one in value.items()}
         right = isinstance(value, option.type) and (option.type is bool or not isinstance(value, bool))

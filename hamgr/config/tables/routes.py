@@ -67,6 +67,10 @@ def _of_table(name: str, table: Table, nodes: Collection[str], links: Collection
         if node not in nodes:
             table.mistakes.note(table.key("nodes"), describe(node), either(nodes) + did_you_mean(node, nodes))
     link_name = table.choice("link", "", [link.name for link in links])
+    table.respell("to", ("default",))
+    if isinstance(table.values.get("to"), dict):
+        for node in nodes:
+            table.table("to").respell(node, ("default",))
     to = _per_node(table, "to", nodes, check_target)
     via = _per_node(table, "via", nodes, check_way)
     interface = _per_node(table, "interface", nodes, check_interface)

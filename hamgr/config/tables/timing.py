@@ -64,4 +64,7 @@ def _check(timing: Timing, has_arbiter: bool, mistakes: Mistakes) -> None:
 
 def _impossible(mistakes: Mistakes, one: str, other: str, timing: Timing, allowed: str) -> None:
     found = f"{one} {show(getattr(timing, one))} with {other} {show(getattr(timing, other))}"
+    for key in (one, other):
+        if question := mistakes.doubts.get(f"timing.{key}"):
+            allowed += f"; {key} = {question}"
     mistakes.note(f"timing.{one}, timing.{other}", found, allowed)

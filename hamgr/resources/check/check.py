@@ -19,6 +19,7 @@ from typing import Protocol
 
 from hamgr.config.model import ResourceConfig
 from hamgr.machine.spare import NotAsked, lack
+from hamgr.machine.trust import trusting
 from hamgr.resources.check.options import FALL, RISE
 from hamgr.resources.execution import run
 from hamgr.resources.program_options import environment, words
@@ -143,7 +144,7 @@ class Http:
 
     def _context(self) -> ssl.SSLContext:
         """Made anew each time: certificates are renewed."""
-        context = ssl.create_default_context(cafile=self._ca or None)
+        context = trusting(self._ca)
         if not self._verify:
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE

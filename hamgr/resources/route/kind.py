@@ -24,7 +24,7 @@ def _build(config: ResourceConfig, surroundings: Surroundings) -> Resource:
 
 KIND = ResourceKind(
     (
-        Option("to", str, required=True, check=check_target),
+        Option("to", str, required=True, check=check_target, words=("default",)),
         Option("via", str, check=check_way),
         Option("interface", str, check=check_interface),
         Option("source", str, check=check_way),

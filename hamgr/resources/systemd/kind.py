@@ -155,7 +155,7 @@ def _build(config: ResourceConfig, surroundings: Surroundings) -> Resource:
 KIND = ResourceKind(
     (
         Option("unit", str, required=True, check=_check_unit),
-        Option("leftovers", str, default="fail", check=_check_leftovers),
+        Option("leftovers", str, default="fail", check=_check_leftovers, words=LEFTOVERS),
     ),
     _build,
     _problems_here,

@@ -113,11 +113,12 @@ def test_a_hanging_bmc_fails_within_its_time_out(box: Machine) -> None:
     assert "cannot be reached" in result.stderr
 
 
-def test_flags_with_a_password_file(box: Machine, tmp_path: Path) -> None:
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_flags_with_a_password_file(box: Machine, tmp_path: Path, encoding: str) -> None:
     secret = tmp_path / "password"
-    secret.write_text(PASSWORD + "\n")
+    secret.write_text(PASSWORD + "\n", encoding)
     flags = ["-a", "127.0.0.1", "-u", str(box.bmc.port), "-l", USER, "--password-file", str(secret)]
-    assert agent({}, *flags, "-P", "-o", "off").returncode == 0
+    assert agent({}, *flags, "-P", "-m", "OnOff", "-o", "off").returncode == 0
     assert not box.power
 
 

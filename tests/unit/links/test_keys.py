@@ -51,7 +51,7 @@ def test_a_key_is_bound_to_the_method_in_its_line(tmp_path: Path, method: Method
         (f"1 sha1 {KEY} {KEY}", "line 1: found 4 word(s)"),
         (f"1 {KEY} {KEY}", "line 1: found no known method after the key number, allowed one of hmac-sha256, blake2s, "),
         (f"1 md5 {KEY}", "line 1: found no known method"),
-        (f"1 SHA1 {KEY}", "line 1: found no known method"),
+        (f"1 SHA3 {KEY}", "line 1: found no known method"),
         (f"1 blake2s {KEY}00", "line 1: found a blake2s key of 33 bytes, allowed 32 bytes"),
         (f"1 chacha20-poly1305 {KEY}00", "line 1: found a chacha20-poly1305 key of 33 bytes, allowed 32 bytes"),
         (f"256 {KEY}", "line 1: found no key number in front, allowed a number from 0 to 255"),
