@@ -62,10 +62,10 @@ class DrbdPeerHandler:
     async def fence_peer(self, resource: str, host: str, patience: float) -> Verdict:
         """What is known of the peer's copy of a resource, within so many seconds. host: as DRBD calls it."""
         if not NAME.fullmatch(resource):
-            return Verdict(Answer.UNKNOWN, f"{resource!r} is no name of a DRBD resource")
+            return Verdict(Answer.UNKNOWN, f"{resource!r} is not the name of a DRBD resource")
         peer = self._peer(host)
         if not peer:
-            return Verdict(Answer.UNKNOWN, f"{host or 'the peer'} is no other node of this cluster")
+            return Verdict(Answer.UNKNOWN, f"{host or 'the peer'} is not another node of this cluster")
         loop = asyncio.get_running_loop()
         until = loop.time() + patience
         order = DrbdOutdate(self._asked.number(), resource)
@@ -124,7 +124,7 @@ class DrbdPeerHandler:
     async def _outdate(self, order: DrbdOutdate) -> DrbdOutdated:
         resource = order.resource
         if not NAME.fullmatch(resource):
-            return DrbdOutdated(order.request, -1, "that is no name of a DRBD resource")
+            return DrbdOutdated(order.request, -1, "that is not the name of a DRBD resource")
         try:
             async with asyncio.timeout(OUTDATE_TIMEOUT):
                 ended = await execution.run([*self._drbdadm, "outdate", resource])

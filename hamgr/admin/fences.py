@@ -82,7 +82,7 @@ class FenceHandler:
     async def _tried(self, tester: str, device: FenceDeviceConfig) -> Tried:
         if tester == self._node:
             trial = await self._attempt(device)
-            return Tried(tester, device.name, trial, "" if trial else "it is at work just now")
+            return Tried(tester, device.name, trial, "" if trial else "the device is busy")
         order = FenceTrialAsked(self._asked.number(), device.name)
         patience = LONGEST_TRIAL * device.timeout + MARGIN
         while patience > 0:
@@ -126,7 +126,7 @@ class FenceHandler:
         except OSError as error:
             return FenceTrialTold(order.request, problem=f"{self._node} can't try it: {error}")
         if trial is None:
-            return FenceTrialTold(order.request, problem="it is at work just now")
+            return FenceTrialTold(order.request, problem="the device is busy")
         return FenceTrialTold(order.request, write(trial))
 
     async def close(self) -> None:

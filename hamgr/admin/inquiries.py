@@ -99,11 +99,11 @@ class InquiryHandler:
         leader = next((node for node in status.nodes if node.name == status.coordinator), None)
         if leader is None or leader.state not in HEARD:
             gone = in_state(f"coordinator {leader.name}", leader.state) if leader is not None else "nobody decides now"
-            raise Unanswered(f"{gone}; `hamgr status` says what is awaited")
+            raise Unanswered(f"{gone}; `hamgr status` shows what the cluster waits for")
         order = Inquiry(self._asked.number(), about, groups)
         told = await self._asked.ask(leader.name, leader.incarnation, order.request, order, REPEAT)
         if told is None:
-            raise Unanswered(f"{leader.name} decides, and has not answered {self._node}")
+            raise Unanswered(f"coordinator {leader.name} has not answered {self._node}")
         if told.problem:
             raise Unanswered(told.problem)
         try:
@@ -150,7 +150,7 @@ class InquiryHandler:
             told = [pb.Move(**asdict(move)) for move in moves]
             plan = pb.RebalancePlan(moves=told, fixed=balance.fixed, hindrance=balance.hindrance)
             return plan.SerializeToString()
-        raise Unanswered(f"{self._node} runs another version of hamgr, and can't say that")
+        raise Unanswered(f"{self._node} runs another version of hamgr, and can't answer this")
 
     def _explained(self, group: str) -> pb.ExplainReply:
         """As this node knows it."""

@@ -149,10 +149,10 @@ class PushHandler:
         if state in GONE and not self._config.spec.two_node:
             return Verdict(name, notes=(f"{it_is}: it gets the file when it is back",))
         if state in GONE:
-            why = "of two nodes without an arbiter each is a quorum by its own file, so both must be there"
+            why = "with two nodes and no arbiter, both must be there for a push"
             return Verdict(name, (f"{it_is}: {why}",))
         if state in ("dead", "unseen"):
-            how = f"start hamgrd there, or have it off: hamgr fence {name}, or hamgr fence ack {name}"
+            how = f"start hamgrd there, or make sure that it is off: hamgr fence {name}, or hamgr fence ack {name}"
             return Verdict(name, (f"{it_is}, and may be running something: {how}",))
         return await self._carry(name, life, chunks)
 
@@ -247,7 +247,7 @@ class PushHandler:
             text = await asyncio.to_thread(incoming.text, self._envelope.open)
             verdict = await self._judge_and_keep(text, incoming.check_only)
         except ValueError as error:
-            verdict = Verdict(self._node, (f"the text did not arrive well: {error}",))
+            verdict = Verdict(self._node, (f"the text arrived damaged: {error}",))
         answer = ConfigVerdict(
             incoming.push, incoming.count, True, _cut(verdict.problems), verdict.notes, True, _cut(verdict.warnings)
         )
@@ -276,14 +276,14 @@ class PushHandler:
             problems = await first_look(new, self._node, new_groups(self._config, new, found.idle))
         if problems:
             return Verdict(self._node, tuple(map(str, problems)))
-        notes = tuple(f"group {group} is started anew: it gets another resource" for group in found.restarted)
+        notes = tuple(f"group {group} restarts, because it gets another resource" for group in found.restarted)
         if leaves:
             notes = ("it leaves the cluster, and its hamgrd ends",)
         risks = () if missed or leaves else await warnings_here(self._config, new, self._node)
         if not check_only:
             staged = digest(text)
             if reason := await self._keep(StagedRecord(staged, idle, text)):
-                return Verdict(self._node, (f"it can't be kept: {reason}",))
+                return Verdict(self._node, (f"it can't be saved: {reason}",))
             self._core.post(ConfigStaged(staged, idle))
         return Verdict(self._node, (), notes, risks)
 
@@ -304,7 +304,7 @@ class PushHandler:
         if leaves and running:
             found = f"{', '.join(running)} running on a node that is removed"
             return [Problem(path, f"node.{self._node}", found, f"none (hamgr standby {self._node})")]
-        allowed = "it stopped everywhere: push it with enabled = false first, then this"
+        allowed = "such a change only in a stopped group: push it with enabled = false first"
         return [
             Problem(path, f"group.{name}", f"resources that change or go while it runs on {self._node}", allowed)
             for name in running
@@ -341,7 +341,7 @@ def _cut(problems: tuple[str, ...]) -> tuple[str, ...]:
     room = LONGEST_PROBLEMS
     for problem in problems:
         if len(problem) > room:
-            return (*kept, f"... and {len(problems) - len(kept)} more: hamgr check there tells all")
+            return (*kept, f"... and {len(problems) - len(kept)} more: run `hamgr check` there to see all")
         kept.append(problem)
         room -= len(problem)
     return tuple(kept)

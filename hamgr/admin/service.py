@@ -184,7 +184,7 @@ class Service(admin_pb2_grpc.AdminServicer):
 
     async def Cleanup(self, request: pb.CleanupRequest, context: Any) -> pb.Answer:
         if not request.group:
-            return pb.Answer(done=False, text="it takes the name of a group")
+            return pb.Answer(done=False, text="the name of a group is missing")
         return await self._ask(Verb.CLEANUP, self._or_own(request.node), request.group, request.operator)
 
     async def Leave(self, request: pb.LeaveRequest, context: Any) -> pb.Answer:

@@ -26,7 +26,7 @@ def _explain(args: argparse.Namespace) -> int:
     config = load(config_path(args)).config
     name = config.spec.name
     if config.arbiter is None or not config.arbiter.disks:
-        told = f"the arbiter of {name} is a host: say there `hamgr-arbiter explain {name}`"
+        told = f"the arbiter of {name} is a host: run `hamgr-arbiter explain {name}` there"
         told = told if config.arbiter is not None else f"cluster {name} has no arbiter ({config.path})"
         print(f"hamgr arbiter explain: {told}", file=sys.stderr)
         return FAILED

@@ -38,11 +38,11 @@ def admin(path: Path) -> Iterator[admin_pb2_grpc.AdminStub]:
                 text = "no answer in time; it may still be carried out: look at `hamgr status`"
             elif error.code() is grpc.StatusCode.UNAVAILABLE:
                 text = (
-                    f"hamgrd at {path} closed the connection: it ends, or it has as many clients as it takes"
+                    f"hamgrd at {path} closed the connection: it is shutting down, or it has too many clients"
                     " (`ss -xp` shows who they are)"
                 )
             elif error.code() is grpc.StatusCode.UNIMPLEMENTED:
-                text = f"hamgrd at {path} is of an older version, and does not know this command"
+                text = f"hamgrd at {path} is an older version and does not know this command"
             else:
                 text = f"the call to hamgrd at {path} broke: {error.details() or error.code().name}"
             raise NotAnswering(text) from None

@@ -73,7 +73,7 @@ def _init(args: argparse.Namespace) -> int:
     with Device(args.device, exclusive=True) as device:
         if args.new_votes:
             header = renew_votes(device, voting_header(device, spec.name))
-            done = f"{device.path}: all votes are forgotten; the arbiter learns anew from the nodes before it votes"
+            done = f"{device.path}: all votes are forgotten; the arbiter asks the nodes before it votes again"
         else:
             header, done = make(device, spec.name, spec.names, round(proven * 1000), args.force)
     print(json.dumps(_header_facts(args.device, header)) if args.json else done)
@@ -84,7 +84,7 @@ def _read(device: Device) -> tuple[Header, list[Lease | str | None], list[Pill |
     """The header, and for each slot its lease and its pill; a text for what is damaged."""
     header = device.header()
     if header is None:
-        raise DeviceError(f"{device.path} has no hamgr header: `hamgr disk init {device.path}` makes one")
+        raise DeviceError(f"{device.path} has no hamgr header: `hamgr disk init {device.path}` creates one")
     blocks = device.read(LEASES, 2 * SLOTS)
     leases: list[Lease | str | None] = []
     pills: list[Pill | str | None] = []
@@ -218,5 +218,5 @@ def _clear(args: argparse.Namespace) -> int:
     if args.json:
         print(json.dumps({"cleared": cleared}))
     else:
-        print(f"taken back: the pill of {', '.join(cleared)}" if cleared else "there is no pill to take back")
+        print(f"removed the pill of {', '.join(cleared)}" if cleared else "there is no pill to remove")
     return DONE

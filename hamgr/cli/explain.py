@@ -27,5 +27,5 @@ def explain(args: argparse.Namespace) -> int:
     else:
         print("\n".join(explained(group, reply.by, reply.epoch, reply.arbiter)))
     if reply.problem:
-        print(f"hamgr explain: that is all that {reply.by} knows: {reply.problem}", file=sys.stderr)
+        print(f"hamgr explain: this is only the view of {reply.by}: {reply.problem}", file=sys.stderr)
     return FAILED if reply.problem else DONE

@@ -84,7 +84,7 @@ def _new(args: argparse.Namespace, path: Path) -> int:
     except FileExistsError:
         number = add_key(path, method)
         print(
-            f"{path}: key {number} ({method.value}) is new; it opens, and does not seal yet\n"
+            f"{path}: key {number} ({method.value}) is new; nothing is sent with it yet\n"
             f"next: copy the file to every node and to the arbiter, `hamgr key reload` there, then "
             f"`hamgr key activate {number}`"
         )
@@ -112,15 +112,13 @@ def _objection(verb: str, number: int, report: pb.KeysReport) -> str:
         sealing = list(known.sealed_by) if known is not None else []
         if not sealing:
             return ""
-        return (
-            f"key {number} still seals what {', '.join(sealing)} sends; activate another one there first (or --force)"
-        )
+        return f"key {number} is still active on {', '.join(sealing)}; activate another one there first (or --force)"
     if known is None:
         return f"hamgrd here does not have key {number} yet: `hamgr key reload` first (or --force)"
     if not known.unknown_to:
         return ""
     deaf = ", ".join(known.unknown_to)
-    return f"key {number} is not known to {deaf} yet; bring the file there and reload it there first (or --force)"
+    return f"key {number} is not known to {deaf} yet; copy the file there and reload it there first (or --force)"
 
 
 def _reload(args: argparse.Namespace, path: Path) -> int:
@@ -136,7 +134,7 @@ def _tell_daemon(args: argparse.Namespace, path: Path) -> int:
 
 def _reloaded(args: argparse.Namespace, path: Path, stub: pb_grpc.AdminStub | None) -> int:
     if stub is None:
-        print("no hamgrd that uses this file answers here; nobody was told to read it again")
+        print("no hamgrd that uses this file answers here, so nothing was reloaded")
         return DONE
     return _ask(args, stub)
 
@@ -147,7 +145,7 @@ def _ask(args: argparse.Namespace, stub: pb_grpc.AdminStub) -> int:
     if not answer.done:
         print(f"hamgr key {args.verb}: hamgrd refused: {answer.text}", file=sys.stderr)
         return FAILED
-    print(f"hamgrd here took it: {answer.text}")
+    print(f"hamgrd reloaded the file: {answer.text}")
     return DONE
 
 

@@ -62,12 +62,13 @@ def _pairs(words: list[str], option: str) -> dict[str, str]:
 def _say_what_is_next(args: argparse.Namespace, file: str) -> None:
     if args.verb == "remove":
         print(
-            f"{args.name} belongs to the cluster no more: hamgrd there ends, or is not to be started again; if the"
-            " machine comes back from repair: hamgr node add"
+            f"{args.name} is removed. Its hamgrd exits; do not start it again. If the"
+            " machine comes back from repair, run: hamgr node add"
         )
         return
     print(
-        f"{args.name} votes as soon as it is a member, so bring it up: copy {file} and the key file to it (mode 0600),"
-        f" check with `hamgr check {file} --node {args.name}`, and start hamgrd there. Not `hamgr init`: it learns from"
-        " the others before it votes"
+        f"{args.name} is added. Next steps:\n"
+        f"  1. Copy {file}, the key file and all password files to {args.name}. Keep their modes.\n"
+        f"  2. Run `hamgr check {file} --node {args.name}` there, and fix what it reports.\n"
+        "  3. Start hamgrd there. Do not run `hamgr init`: the node learns from the others before it votes."
     )

@@ -46,8 +46,8 @@ def check_list(status: Status) -> str:
     """What must be made sure of before anybody decides in place of a quorum."""
     lost = lost_nodes(status)
     lines = [
-        f"{status.node} will go on alone, without a quorum: it fences, and starts what is not running. It will count",
-        "as sure, by your name, that these are off, and that what they ran is stopped:",
+        f"{status.node} will go on alone, without a quorum: it will fence nodes and start groups.",
+        "It trusts you that the missing nodes are off, and records your name. Check first:",
         "",
     ]
     for node in status.nodes:

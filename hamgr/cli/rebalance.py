@@ -31,7 +31,7 @@ def rebalance(args: argparse.Namespace) -> int:
     from hamgr.cli.client import admin
 
     if args.json and not (args.yes or args.dry_run):
-        print("hamgr rebalance: --json goes with --dry-run or --yes", file=sys.stderr)
+        print("hamgr rebalance: --json needs --dry-run or --yes", file=sys.stderr)
         return USAGE
     with admin(socket_path(args)) as stub:
         plan = _plan(stub, args.groups)

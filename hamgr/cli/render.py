@@ -71,9 +71,9 @@ def _troubles(status: Status) -> list[str]:
         lines += ["", "fence devices that do not work from here"]
         lines += [f"  {one.name} of {one.node}, tried {one.tried_ago:.0f} s ago: {one.detail}" for one in bad]
     if unready := [f"  {node.name}: {text}" for node in status.nodes for text in node.unready]:
-        lines += ["", "to be mended before a node is needed", *unready]
+        lines += ["", "fix these before the node must take over", *unready]
     if status.without_reserve:
-        lines += ["", "groups that would not go on if their node died"]
+        lines += ["", "groups that no other node could take over"]
         lines += [f"  {group}: {why}" for group, why in status.without_reserve.items()]
     return lines
 
@@ -158,10 +158,10 @@ def _advice(status: Status) -> list[str]:
     for group in status.groups:
         for where, state in group.states.items():
             if state == GroupState.FAILED.value and where not in [failure.node for failure in group.failures]:
-                advice.append(f"mend {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
+                advice.append(f"repair {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
         for failure in group.failures:
             where = failure.node
-            advice.append(f"mend {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
+            advice.append(f"repair {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
     if status.maintenance and not status.pushing:
         advice.append("when the work is done: hamgr maintenance off")
     for node in status.nodes:
@@ -170,7 +170,7 @@ def _advice(status: Status) -> list[str]:
         if node.standby:
             advice.append(f"let {node.name} run groups again: hamgr online {node.name}")
     if status.role == "learning":
-        advice.append("is this cluster new, and never ran? Stop hamgrd here, then: hamgr init; start hamgrd")
+        advice.append("only if this cluster has never run: stop hamgrd here, run `hamgr init`, and start hamgrd")
     return advice
 
 
@@ -185,7 +185,7 @@ def _fencing_advice(status: Status) -> list[str]:
         elif fence.outcome == "limited":
             advice.append(f"find out why {fence.node} fails again and again, then fence it: hamgr fence {fence.node}")
     if bad := [device.name for device in status.devices if not device.good]:
-        advice.append(f"mend {', '.join(bad)}, then try it from {status.node}: fence-test")
+        advice.append(f"repair {', '.join(bad)}, then try it from {status.node}: fence-test")
     return advice
 
 
@@ -193,7 +193,7 @@ def _group(group: GroupStatus) -> str:
     where = f"on {group.owner}" if group.owner else "nowhere"
     target = f", to run on {group.target}" if group.target and group.target != group.owner else ""
     disabled = "" if group.enabled else ", disabled"
-    held = f", held on {group.held} by an operator's word (hamgr release {group.name})" if group.held else ""
+    held = f", held on {group.held} by an administrator (hamgr release {group.name})" if group.held else ""
     return f"{group.name}  {group.state.value} {where}{target}{disabled}{held}"
 
 

@@ -110,7 +110,7 @@ def _acknowledge(args: argparse.Namespace, node: str) -> int:
 
 def _confirmed(node: str) -> bool:
     warning = (
-        f"You are about to say that {node} is off. Its groups will then start elsewhere.\n"
+        f"You are about to confirm that {node} is off. Its groups will then start elsewhere.\n"
         f"Check first, at the machine or its power supply: is {node} really powered off, or unplugged?\n"
         "If it still runs, two nodes will run the same service and data can be destroyed."
     )

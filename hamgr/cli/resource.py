@@ -51,9 +51,7 @@ def _mistake(config: Config, group: GroupConfig | None, node: str, args: argpars
         return f"found group {args.group!r}, allowed {either([one.name for one in config.groups])}"
     nodes = config.spec.group(group.name).nodes or config.spec.names
     if node not in nodes:
-        return (
-            f"found node {node!r}, allowed {either(nodes)}: where group {group.name} may run (--node says who this is)"
-        )
+        return f"found node {node!r}, allowed {either(nodes)}: where group {group.name} may run (--node names this machine)"
     names = [one.name for one in group.resources]
     if args.resource and args.resource not in names:
         return f"found resource {args.resource!r}, allowed {either(names)}"
@@ -86,7 +84,7 @@ class _Daemon:
             self._answered = False
             return ""
         except NotAnswering as error:
-            return f"{error}; what it does is not known"
+            return f"{error}; hamgrd might start the group meanwhile"
         if self._answered is False:
             return "hamgrd was started meanwhile"
         self._answered = True
@@ -114,8 +112,8 @@ def _why_not(status: Status, name: str) -> str:
             return f"group {name} belongs to {group.owner}"
     if not status.maintenance:
         return (
-            f"hamgrd runs here and may start group {name} somewhere at any moment; `hamgr maintenance on` keeps its "
-            "hands off, while the group is stopped everywhere (put its nodes in standby before)"
+            f"hamgrd runs here and may start group {name} somewhere at any moment; `hamgr maintenance on` prevents "
+            "that. First put the group's nodes on standby, so that it is stopped everywhere"
         )
     return ""
 
@@ -168,7 +166,7 @@ async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, n
         for member in members:
             await member.resource.close()
     if trial.unstarted:
-        halted = f"{trial.unstarted} did not start: what comes after it was not tried"
+        halted = f"{trial.unstarted} did not start: later resources were not tried"
     return _told(args, group.name, node, steps, halted, code)
 
 

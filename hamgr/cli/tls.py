@@ -30,7 +30,7 @@ from hamgr.machine.text import read_pem
 def tls(args: argparse.Namespace) -> int:
     directory, node = Path(args.directory), args.node
     if (args.verb == "issue") != bool(node):
-        print("hamgr tls: found wrong words, allowed `ca DIRECTORY` or `issue DIRECTORY NODE`", file=sys.stderr)
+        print("hamgr tls: found other arguments, allowed `ca DIRECTORY` or `issue DIRECTORY NODE`", file=sys.stderr)
         return USAGE
     if node and (allowed := check_node_name(node)):
         print(f"hamgr tls issue: found node {node!r}, allowed {allowed}", file=sys.stderr)
@@ -72,5 +72,5 @@ def _issue(directory: Path, node: str, days: int) -> int:
     files = directory / f"{node}.pem", directory / f"{node}.key"
     replace_file(files[0], public_pem(certificate), 0o644)
     replace_file(files[1], private_pem(secret), 0o600)
-    print(f"{files[0]}, {files[1]}: valid for {days} days; bring them and ca.pem to {node}, as its [tls] says")
+    print(f"{files[0]}, {files[1]}: valid for {days} days; copy them and ca.pem to {node}, to the paths in [tls]")
     return DONE

@@ -21,7 +21,7 @@ def end_on_signals(host: Host) -> None:
 
     def asked(number: int) -> None:
         if tasks:
-            log.warning("second signal %d: ending without leaving the cluster", number)
+            log.warning("second signal %d: exiting without leaving the cluster", number)
             host.ended.set()
             return
         log.info("signal %d: leaving the cluster", number)

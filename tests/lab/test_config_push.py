@@ -140,7 +140,7 @@ def test_of_two_nodes_alone_none_is_given_a_file_that_the_other_one_misses(lab: 
     cluster.wait(lambda: cluster.status("a")["nodes"][1]["state"] == "fenced", 20, "b to be fenced")
     missing = push(cluster, "a", old + "# more\n")
     assert missing.returncode == 1
-    assert "b: it is fenced: of two nodes without an arbiter each is a quorum by its own file" in missing.stderr
+    assert "b: it is fenced: with two nodes and no arbiter, both must be there" in missing.stderr
     assert config_of(cluster, "a") == old
 
 
@@ -197,7 +197,7 @@ def test_a_node_is_removed_and_added_again_while_the_service_runs(lab: LabFactor
         assert "c: ok; it leaves the cluster, and its hamgrd ends" in removed.stdout
         assert "-[node.c]" in removed.stdout
         cluster.wait(lambda: not cluster.layout.daemon_pid("c").exists(), 10, "the daemon of c to end")
-        assert "c belongs to cluster lab no more" in cluster.node("c").log()
+        assert "c was removed from cluster lab" in cluster.node("c").log()
         assert [node["name"] for node in cluster.status("a")["nodes"]] == ["a", "b"]
         cluster.wait(lambda: settled(cluster, "a", "b"), 10, "two nodes to go on")
 

@@ -169,7 +169,7 @@ def a_monitor_that_closes_nothing(cluster: Lab) -> None:
             left_open.enter_context(socket.socket(socket.AF_UNIX)).connect(str(cluster.layout.admin_socket("a")))
         refused = hamgr(cluster, "a", "status")
         assert refused.returncode != 0
-        assert "as many clients as it takes" in refused.stderr
+        assert "too many clients" in refused.stderr
         done(cluster, "b", "takeover", "web")
     cluster.wait(runs(cluster, web="b", shop="a"), 20, "web to run on b")
 

@@ -62,7 +62,7 @@ def impossible(old: Config, new: Config) -> list[Problem]:
 
 
 def _pinned(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
-    how = "without a change while the cluster runs"
+    how = "which can't change while the cluster runs"
     if new.spec.name != old.spec.name:
         yield "cluster.name", describe(new.spec.name), f"{describe(old.spec.name)}, {how}"
     for key in _PINNED:
@@ -77,7 +77,7 @@ def _watchdogs(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
         is_now, was = new.watchdogs.get(node), old.watchdogs.get(node)
         if node in old.spec.names and is_now != was:
             shown = [f"{dog.device} with {show(dog.timeout)}" if dog is not None else "none" for dog in (is_now, was)]
-            yield f"node.{node}.watchdog", shown[0], f"{shown[1]}, without a change while the cluster runs"
+            yield f"node.{node}.watchdog", shown[0], f"{shown[1]}, which can't change while the cluster runs"
 
 
 def _voters(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
@@ -88,12 +88,12 @@ def _voters(old: Config, new: Config) -> Iterator[tuple[str, str, str]]:
     changes = [f"node {name} is added" for name in found.added] + [f"node {name} is removed" for name in found.removed]
     # Another address is no other arbiter: whose vote counts is in the cluster state.
     if old.spec.arbiter != new.spec.arbiter:
-        changes += ["an arbiter comes" if new.spec.arbiter else "the arbiter goes"]
+        changes += ["an arbiter is added" if new.spec.arbiter else "the arbiter is removed"]
     if len(changes) > 1:
-        how = "one of that in a push, and the next one when that has come to its end"
+        how = "one such change per push"
         yield "node", ", ".join(changes), f"{how} (hamgr node add NAME, hamgr node remove NAME)"
     elif (old.spec.two_node or new.spec.two_node) and not old.spec.electorate.meets(new.spec.electorate):
-        yield "node", _votes(new), f"{_votes(old)}, or less change: a quorum of before and one of after must meet"
+        yield "node", _votes(new), f"{_votes(old)}, or a smaller change: old and new quorums must overlap"
 
 
 def _votes(config: Config) -> str:

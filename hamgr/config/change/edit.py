@@ -217,7 +217,7 @@ def _parse(text: str) -> Any:
     try:
         return tomlkit.parse(text)
     except ParseError as error:
-        raise EditError(f"the file is no TOML: {error}") from None
+        raise EditError(f"the file is not valid TOML: {error}") from None
 
 
 def _table(root: Mapping[str, Any], key: str) -> Any:

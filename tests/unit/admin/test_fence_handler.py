@@ -133,7 +133,7 @@ async def test_a_node_that_is_not_there_and_a_device_at_work_are_told() -> None:
     net.busy.add(("b", "bmc-a"))
     found = await net.test()
     assert found["c", "bmc-a"].problem == "c is dead"
-    assert found["b", "bmc-a"].problem == "it is at work just now"
+    assert found["b", "bmc-a"].problem == "the device is busy"
 
 
 async def test_a_node_that_never_answers_is_given_up() -> None:

@@ -113,9 +113,9 @@ async def test_a_node_asks_whom_it_follows_by_then() -> None:
 @pytest.mark.parametrize(
     ("coordinator", "state", "told"),
     [
-        ("a", "dead", "coordinator a is dead; `hamgr status` says what is awaited"),
-        ("", "online", "nobody decides now; `hamgr status` says what is awaited"),
-        ("a", "online", "a decides, and has not answered b"),
+        ("a", "dead", "coordinator a is dead; `hamgr status` shows what the cluster waits for"),
+        ("", "online", "nobody decides now; `hamgr status` shows what the cluster waits for"),
+        ("a", "online", "coordinator a has not answered b"),
     ],
 )
 async def test_without_an_answer_a_node_says_why_and_what_it_knows_itself(
@@ -144,7 +144,7 @@ async def test_another_version_that_asks_for_something_else_is_told_so() -> None
     net = Net()
     assert net.sides["a"].handler.takes(Packet("b", 8, "a", 7, Inquiry(1, "weather")))
     await asyncio.sleep(0.01)
-    assert net.sent == [InquiryTold(1, problem="a runs another version of hamgr, and can't say that")]
+    assert net.sent == [InquiryTold(1, problem="a runs another version of hamgr, and can't answer this")]
     await net.sides["a"].handler.close()
 
 
@@ -158,4 +158,4 @@ async def test_every_node_says_what_the_coordinator_would_move(node: str) -> Non
 
 async def test_there_is_no_plan_for_a_group_that_is_unknown_and_none_without_the_coordinator() -> None:
     assert (await Net().plan("b", "web", "wbe")).problem == "no group wbe; there are: web"
-    assert (await Net(lambda: True).plan("b")).problem == "a decides, and has not answered b"
+    assert (await Net(lambda: True).plan("b")).problem == "coordinator a has not answered b"

@@ -191,7 +191,10 @@ async def test_a_node_where_a_changed_group_runs_says_so(two: tuple[Side, Side],
     staged = await two[0].handler.stage(text_of(tmp_path).replace(b"/web", b"/other"), check_only=False)
     problems = {verdict.node: verdict.problems for verdict in staged.verdicts}
     assert problems["a"] == ()
-    assert "while it runs on b, allowed it stopped everywhere: push it with enabled = false first" in problems["b"][0]
+    assert (
+        "while it runs on b, allowed such a change only in a stopped group: push it with enabled = false"
+        in problems["b"][0]
+    )
     assert two[0].told == [ConfigStaged(staged.digest, ("web",))]
 
 
@@ -228,7 +231,7 @@ async def test_a_node_that_is_surely_off_gets_it_later_unless_it_is_a_quorum_alo
 async def test_of_two_nodes_alone_both_must_be_there(two: tuple[Side, Side], tmp_path: Path) -> None:
     two[0].states["b"] = "fenced"
     staged = await two[0].handler.stage(text_of(tmp_path, "# new\n"), check_only=False)
-    assert "each is a quorum by its own file" in staged.verdicts[1].problems[0]
+    assert "both must be there for a push" in staged.verdicts[1].problems[0]
 
 
 async def until(condition: Callable[[], bool]) -> None:

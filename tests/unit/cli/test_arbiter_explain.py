@@ -64,7 +64,7 @@ def test_what_was_decided_here_is_told_as_an_arbiter_on_a_host_tells_it(tmp_path
     ("arbiter", "told"),
     [
         ("", "cluster office has no arbiter"),
-        ('[arbiter]\naddress = "10.0.0.9"', "the arbiter of office is a host: say there `hamgr-arbiter explain"),
+        ('[arbiter]\naddress = "10.0.0.9"', "the arbiter of office is a host: run `hamgr-arbiter explain"),
     ],
 )
 def test_where_no_disk_votes_it_is_said_whom_to_ask(tmp_path: Path, capsys: Capture, arbiter: str, told: str) -> None:

@@ -71,8 +71,8 @@ def test_a_failure_is_told_first_with_its_words_until_it_is_cleaned_up() -> None
     text = render(found)
     assert text.splitlines()[0] == "office: group web failed on b"
     assert "\n    failed on b: port 80 is in use\n" in text
-    assert "mend web on b, then: hamgr cleanup web --node b" in text
-    assert "held on a by an operator's word (hamgr release web)" in text
+    assert "repair web on b, then: hamgr cleanup web --node b" in text
+    assert "held on a by an administrator (hamgr release web)" in text
     assert status_from_proto(status_to_proto(found)).groups == found.groups
 
 
@@ -160,4 +160,4 @@ def test_an_older_daemon_that_lacks_a_command_is_named(tmp_path: Path) -> None:
     finally:
         server.stop(None)
     assert done.returncode == 1
-    assert "is of an older version, and does not know this command" in done.stderr
+    assert "is an older version and does not know this command" in done.stderr

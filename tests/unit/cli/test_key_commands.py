@@ -154,7 +154,7 @@ def test_a_key_is_replaced_under_traffic_and_no_frame_is_lost_or_dropped(cluster
 
     told = cluster.good("a", "key", "new", "--method", "chacha20-poly1305")
     assert "key 2 (chacha20-poly1305) is new" in told
-    assert "hamgrd here took it: key 1 (hmac-sha256) seals; 2 also opens" in told
+    assert "hamgrd reloaded the file: key 1 (hmac-sha256) seals; 2 also opens" in told
     early = cluster.hamgr("a", "key", "activate", "2")
     assert early.returncode == 1
     assert "key 2 is not known to b, arbiter yet" in early.stderr
@@ -170,7 +170,7 @@ def test_a_key_is_replaced_under_traffic_and_no_frame_is_lost_or_dropped(cluster
     assert "key 2 (chacha20-poly1305) seals; 1 also opens" in cluster.good("a", "key", "activate", "2")
     late = cluster.hamgr("a", "key", "retire", "1")
     assert late.returncode == 1
-    assert "key 1 still seals what b, arbiter sends" in late.stderr
+    assert "key 1 is still active on b, arbiter" in late.stderr
     cluster.good("b", "key", "activate", "2")
     cluster.copy_key("arbiter")
     cluster.reload_arbiter()

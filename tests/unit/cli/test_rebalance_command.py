@@ -147,4 +147,4 @@ def test_without_a_terminal_it_shows_the_moves_and_wants_a_yes(
     assert daemon.asked == []
     assert capsys.readouterr().err.endswith("without one, add --yes\n")
     assert run(monkeypatch, daemon, yes=False, json=True) == 2
-    assert "--json goes with --dry-run or --yes" in capsys.readouterr().err
+    assert "--json needs --dry-run or --yes" in capsys.readouterr().err

@@ -111,7 +111,7 @@ def test_a_script_that_is_missing_is_told(machine: Machine) -> None:
     (objection,) = [step["found"] for step in shown["steps"] if step["action"] == "options"]
     assert objection.startswith("script: found ")
     assert objection.endswith(", allowed a file that can be executed on this machine")
-    assert shown["halted"] == "disk did not start: what comes after it was not tried"
+    assert shown["halted"] == "disk did not start: later resources were not tried"
 
 
 def test_json_has_every_step_with_its_time(machine: Machine) -> None:

@@ -128,7 +128,7 @@ def test_a_lone_node_waits_for_the_other_until_an_operator_says_that_it_is_off(n
     alone = node.hamgr("explain", "web")
     assert alone.returncode == 1
     assert alone.stdout.startswith("web  stopped nowhere\n  no coordinator: 1 of 2 nodes heard")
-    assert "that is all that a knows: nobody decides now" in alone.stderr
+    assert "this is only the view of a: nobody decides now" in alone.stderr
     done = node.hamgr("fence", "ack", "b", "--yes")
     assert (done.returncode, done.stdout.strip()) == (0, "b counts as off")
     node.wait(lambda: node.runs, "the service")
@@ -213,7 +213,7 @@ def test_drbd_learns_that_its_peer_is_off_only_when_somebody_made_sure(node: Nod
     stranger = fence_peer(node, "5", DRBD_PEER="c")
     assert (stranger.returncode, stranger.stderr) == (
         1,
-        "hamgr-drbd-fence: r0, peer c: c is no other node of this cluster (1)\n",
+        "hamgr-drbd-fence: r0, peer c: c is not another node of this cluster (1)\n",
     )
 
 

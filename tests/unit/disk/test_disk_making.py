@@ -225,6 +225,6 @@ def test_show_tells_who_wrote_when_and_clear_takes_a_pill_back(
     assert disk(tmp_path, "show", b) == 0
     assert "STANDS" in capsys.readouterr().out
     assert disk(tmp_path, "clear", b, "b") == 0
-    assert capsys.readouterr().out == "taken back: the pill of b\n"
+    assert capsys.readouterr().out == "removed the pill of b\n"
     assert disk(tmp_path, "clear", a) == 0
-    assert capsys.readouterr().out == "there is no pill to take back\n"
+    assert capsys.readouterr().out == "there is no pill to remove\n"

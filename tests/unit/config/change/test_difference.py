@@ -84,7 +84,7 @@ def test_one_voter_comes_or_goes_at_a_time() -> None:
     assert refusals(("10.0.9.10", "10.0.9.11"), more=C) == [], "whose vote counts is in the cluster state"
     no_arbiter = ('[arbiter]\naddress = "10.0.9.10"\ntie_breaker = "a"\n', "")
     assert refusals(no_arbiter) == []
-    assert refusals(no_arbiter, more=C) == ["node: node c is added, the arbiter goes"]
+    assert refusals(no_arbiter, more=C) == ["node: node c is added, the arbiter is removed"]
 
 
 def test_votes_change_as_they_like_since_old_and_new_voters_decide_that() -> None:

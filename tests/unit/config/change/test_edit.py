@@ -110,7 +110,7 @@ def test_what_can_not_be_done_is_one_sentence() -> None:
         (lambda: without_node(TEXT, "b"), "b is one of the last two nodes"),
         (lambda: without_node(three, "d"), "there is no node 'd'; there are a, b, c"),
         (lambda: without_node(three.replace('["b", "a"]', '["b"]'), "b"), "group web may run on b alone"),
-        (lambda: with_node("= 1", NewNode("c")), "the file is no TOML"),
+        (lambda: with_node("= 1", NewNode("c")), "the file is not valid TOML"),
     ):
         with pytest.raises(EditError) as refused:
             act()
