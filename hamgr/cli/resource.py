@@ -51,7 +51,7 @@ def _mistake(config: Config, group: GroupConfig | None, node: str, args: argpars
         return f"found group {args.group!r}, allowed {either([one.name for one in config.groups])}"
     nodes = config.spec.group(group.name).nodes or config.spec.names
     if node not in nodes:
-        return f"found node {node!r}, allowed {either(nodes)}: where group {group.name} may run (--node names this machine)"
+        return f"found node {node!r}, allowed {either(nodes)}: where group {group.name} may run (see --node)"
     names = [one.name for one in group.resources]
     if args.resource and args.resource not in names:
         return f"found resource {args.resource!r}, allowed {either(names)}"

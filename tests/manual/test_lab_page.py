@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from hamgr.lab.lab import Lab, LabError
+from hamgr.lab.namespaces import is_rootless
 from manual.machines import needs
 from manual.reader import Reader
 
@@ -25,6 +26,8 @@ PATIENCE = 90
 @pytest.fixture
 def directory() -> Iterator[Path]:
     """The lab's default directory. It is short, for its sockets."""
+    if is_rootless():
+        pytest.skip("needs root")
     needs("ipmi_sim")
     with tempfile.TemporaryDirectory() as runtime:
         yield Path(runtime) / "hamgr-lab"
@@ -48,6 +51,7 @@ def test_the_first_walk(directory: Path, page: Reader) -> None:
 
 
 @pytest.mark.manual("docs/lab.md", "Run your own services")
+@pytest.mark.skipif(not Path("/dev/loop-control").exists(), reason="no shared disk here: no /dev/loop-control")
 def test_own_services_run_and_a_relative_path_ends_them(directory: Path, page: Reader) -> None:
     run(directory, page.take().text)
     lab = Lab.attach(directory)
