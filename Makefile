@@ -78,7 +78,9 @@ $(READY): pyproject.toml | system
 
 # What the lab and its tests need of the system. As root on Debian or Ubuntu it is installed, and said; elsewhere
 # it is said, and the tests that need it are skipped by name. (RUNLEVEL=1: nginx is not started on this machine. Where
-# systemd runs, no sshd and no second cluster manager are installed: they would be started one day.)
+# systemd runs, no sshd, database server or second cluster manager is installed: they would be started one day.)
+# These servers are stopped and disabled if this target installed them.
+SERVERS = nginx.service haproxy.service nfs-ganesha.service rpcbind.socket rpcbind.service
 system:
 	@$(NEED); \
 	need ip iproute2; need nft nftables; need ipmi_sim openipmi; need ipmitool ipmitool; need nginx nginx-light; need haproxy haproxy; \
@@ -90,8 +92,12 @@ system:
 	need socat socat; need strace strace; need faketime faketime; need sshfs sshfs; need fusermount3 fuse3; need /usr/lib/openssh/sftp-server openssh-sftp-server; \
 	need ssh openssh-client; need fence_dummy fence-agents; need stonith cluster-glue; need xmllint libxml2-utils; \
 	[ -d /run/systemd/system ] || { need sshd openssh-server; need etcd etcd-server; need etcdctl etcd-client; need stonith_admin pacemaker-cli-utils; need sbd sbd; }; \
+	[ -d /run/systemd/system ] || { need /etc/mysql/debian-start mariadb-server; need pg_createcluster postgresql; need redis-server redis-server; need cron cron; }; \
 	$(PYTHON) -c 'import ensurepip' 2>/dev/null || missing="$$missing python3-venv"; \
-	$(INSTALL)
+	new=; for unit in $(SERVERS); do [ -e /lib/systemd/system/$$unit ] || new="$$new $$unit"; done; \
+	$(INSTALL) && for unit in $$new; do \
+	  [ ! -d /run/systemd/system ] || [ ! -e /lib/systemd/system/$$unit ] || systemctl --quiet disable --now $$unit; \
+	done
 
 # The kernel itself, and a few programs, are only unpacked, by the tests (tests/vm/debian_kernel.py).
 system-vm:
