@@ -10,6 +10,7 @@ import pytest
 from manual.machines import Machines
 from manual.office import settle
 from manual.reader import Reader
+from manual.terminal import PATIENCE
 
 
 def reader(directory: Path, *blocks: str) -> Reader:
@@ -27,6 +28,14 @@ def test_a_fresh_machine_has_nothing_of_this_one(office: Machines) -> None:
     fresh.replace()
     fresh.run("test ! -e /etc/of-the-client")
     assert fresh.read("/etc/machine-id") != identity
+
+
+def test_a_machine_reboots_by_its_own_command(office: Machines) -> None:
+    client, before = office.client, office.machines()["client"]
+    client.attempt("touch /run/lost; systemctl reboot")
+    office.wait(lambda: office.machines()["client"] not in (None, before), PATIENCE, "the next boot")
+    client.power_on()
+    client.run("test ! -e /run/lost")
 
 
 def test_blocks_run_where_they_say(office: Machines, tmp_path: Path) -> None:
