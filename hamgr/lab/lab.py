@@ -242,7 +242,7 @@ class Lab:
         self._check_tools()
         directory = self.layout.directory
         if len(str(directory)) > MAX_DIRECTORY:
-            raise LabError(f"{directory}: a lab's path may have {MAX_DIRECTORY} characters, for its sockets' sake")
+            raise LabError(f"{directory}: the path is too long for the lab's sockets (limit: {MAX_DIRECTORY})")
         try:
             private_directory(directory)
         except OSError as error:
@@ -346,7 +346,7 @@ class Lab:
             except NotAnswering as error:
                 reason = f" ({error})"
             time.sleep(POLL_INTERVAL)
-        raise LabError(f"waited {timeout:g} s in vain for {what or predicate}{reason}{self._last_words()}")
+        raise LabError(f"gave up after waiting {timeout:g} s for {what or predicate}{reason}{self._last_words()}")
 
     def wait_for_owner(self, node: str, timeout: float = 20.0) -> float:
         """Wait until this node, and no other, has the VIP."""
@@ -441,7 +441,7 @@ class Lab:
 def _check_own(directory: Path) -> None:
     """Raises LabError for a directory of somebody else: what lies in a lab's is run, and everybody knows its name."""
     if why := changeable_by_others(directory):
-        raise LabError(f"{directory} {why}: have it removed, or name another with --dir")
+        raise LabError(f"{directory} {why}: remove it, or choose another directory with --dir")
 
 
 def _is_world(pid: int, directory: Path) -> bool:

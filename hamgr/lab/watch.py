@@ -68,7 +68,7 @@ class Prober:
                         return answer
                 seen = len(self._answers)
                 if not self._arrived.wait(max(0.0, deadline - time.monotonic())):
-                    raise LabError(f"waited {timeout:g} s in vain for {what}")
+                    raise LabError(f"gave up after waiting {timeout:g} s for {what}")
 
     def wait_for_answer(self, node: str, timeout: float = 20.0) -> Answer:
         """The next answer that this node gives to the client."""
