@@ -207,8 +207,8 @@ def _daemon_line(lab: Lab, node: str) -> str:
 def _exec(args: argparse.Namespace) -> int:
     words = args.words
     if len(words) > 1 and words[0].partition("=")[0] == "--dir":  # argparse leaves all words after NODE to us
-        _option, directory, *words = [*words[0].split("=", 1), *words[1:]]
-        args.dir = Path(directory)
+        words = [*words[0].split("=", 1), *words[1:]]
+        args.dir, words = Path(words[1]), words[2:]
     words = words[1:] if words[:1] == ["--"] else words
     if not words:
         raise LabError("nothing to run: hamgr lab exec NODE -- CMD ...")

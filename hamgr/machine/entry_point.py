@@ -40,8 +40,9 @@ def run_command(name: str, main: Callable[[], int], *, usage: int = USAGE, inter
         # The error's own text could show a part of a password.
         return _fail(name, "an argument or the input is not valid UTF-8", usage)
     except OSError as error:
-        where = f"{error.filename}: " if error.filename else ""
-        return _fail(name, f"{where}{error.strerror or error}", usage if error.filename else FAILED)
+        if error.filename:
+            return _fail(name, f"{error.filename}: {error.strerror}", usage)
+        return _fail(name, f"{error.strerror or error} (at {_place(error)})", FAILED)
     finally:
         # Standard error is not flushed: a daemon's log thread may hang in it, with its lock.
         out.flush()
@@ -55,6 +56,14 @@ def _after_output(name: str, out: Output, code: int) -> int:
     if out.failure is None or isinstance(out.failure, BrokenPipeError):  # a reader such as `head` has enough
         return code
     return _fail(name, f"can't write the output: {out.failure.strerror}", code or FAILED)
+
+
+def _place(error: OSError) -> str:
+    """Without a file name, only the calls that led to it explain an error such as "Invalid argument"."""
+    import traceback
+
+    calls = traceback.extract_tb(error.__traceback__)[-3:]
+    return " > ".join(f"{os.path.basename(call.filename)}:{call.lineno}" for call in calls)
 
 
 def _fail(name: str, text: str, code: int) -> int:

@@ -68,6 +68,8 @@ def _with_table(text: str, kind: str, name: str, table: Table) -> str:
         root[kind] = tomlkit.table(is_super_table=True)
     parent = root[kind]
     parent[name] = _inline(table.unwrap()) if isinstance(parent, InlineTable) else table
+    if not isinstance(parent, InlineTable) and list(root)[-1] != kind:
+        table.add(tomlkit.nl())  # a blank line before the next header
     beside = tomlkit.dumps(root)
     if _read(beside) == wanted:
         return beside

@@ -32,7 +32,7 @@ def kept_config(path: Path) -> Config | None:
     """What `keep_running_text` kept, if anything."""
     try:
         return parse(_beside(path, "running").read_bytes(), path, None)
-    except (OSError, RuntimeError, ValueError, ConfigError):  # also a loop of links, or a path without a name
+    except (OSError, ConfigError):
         return None
 
 
@@ -94,5 +94,4 @@ def _rights(file: Path, text: bytes) -> Rights:
 
 
 def _beside(path: Path, ending: str) -> Path:
-    file = path.resolve()
-    return file.with_name(f"{file.name}.{ending}")
+    return Path(f"{os.path.realpath(path)}.{ending}")

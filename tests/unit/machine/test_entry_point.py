@@ -69,6 +69,13 @@ def test_text_is_spelled_out_where_a_terminal_would_obey_it_or_lacks_a_letter(mo
     assert written.getvalue() == b"\\x1b[2J\\r\\x9b\t\\u0141\xf3 b\\xfcro\n"
 
 
+def test_an_error_without_a_file_names_its_place(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run_command("it", lambda: os.write(-1, b"")) == 1
+    (line,) = capsys.readouterr().err.splitlines()
+    assert line.startswith("it: Bad file descriptor (at ")
+    assert "test_entry_point.py:" in line
+
+
 def test_a_document_stays_utf8_in_any_locale(monkeypatch: pytest.MonkeyPatch) -> None:
     written = io.BytesIO()
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(written, "latin-1"))
