@@ -18,10 +18,10 @@ FABRIC = frozenset({"fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_sa
 """They close a port of a switch."""
 
 SWITCHES_NOTHING = {
-    "fence_heuristics_ping": "it only asks whether the network of the node that fences works",
-    "fence_crosslink": "it takes silence on one cable for a machine without power",
+    "fence_heuristics_ping": "it only tests the network of the fencing node",
+    "fence_crosslink": "it assumes that a machine is off when one cable is silent",
     "fence_compute": "it only tells OpenStack that the machine is gone",
-    "fence_evacuate": "it only has OpenStack move virtual machines",
+    "fence_evacuate": "it only asks OpenStack to move virtual machines",
 }
 """Why their success proves nothing about the victim. They hold back the devices of their level that come after them."""
 

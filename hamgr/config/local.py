@@ -99,12 +99,12 @@ def _odd_passwords(config: Config) -> Iterator[tuple[str, str]]:
 
 def _too_short(resource: ResourceConfig, needs: Mapping[str, float]) -> Iterator[tuple[str, str]]:
     """Time-outs of the file that are shorter than what the service itself is given on this machine."""
-    ends = {"start_timeout": "a slower start counts as failed", "stop_timeout": "a slower stop has this node fenced"}
+    ends = {"start_timeout": "a slower start counts as failed", "stop_timeout": "a slower stop gets this node fenced"}
     for key, end in ends.items():
         given, needed = getattr(resource, key), needs.get(key, 0.0)
         if given < needed:
-            text = f"{show(given)}, and {resource.name} may need {show(needed)} by its own settings here: {end}"
-            yield key, f"{text}; leave {key} out, and hamgrd waits as long"
+            text = f"the limit is {show(given)}, but the settings of {resource.name} allow it {show(needed)}, and {end}"
+            yield key, f"{text}. Remove {key}, and hamgrd waits long enough"
 
 
 def _longer_than(limit: float | None, config: Config, node: str) -> Iterator[tuple[str, str]]:
@@ -113,8 +113,8 @@ def _longer_than(limit: float | None, config: Config, node: str) -> Iterator[tup
         if limit is not None and spec.stop_timeout > limit and (not spec.nodes or node in spec.nodes):
             yield (
                 f"group.{spec.name}",
-                f"may take {show(spec.stop_timeout)} to stop, and systemd kills a hamgrd that ends after {show(limit)}:"
-                " this node would be fenced; raise TimeoutStopSec with `systemctl edit hamgrd`",
+                f"may take {show(spec.stop_timeout)} to stop, but systemd kills a stopping hamgrd after "
+                f"{show(limit)}. This node would then be fenced. Raise TimeoutStopSec with `systemctl edit hamgrd`",
             )
 
 
@@ -127,24 +127,33 @@ def _not_here(config: Config, node: str) -> Iterator[tuple[str, str]]:
     interfaces = {name for _, name in socket.if_nameindex()}
     watchdog = config.watchdogs.get(node)
     if watchdog is not None and not watchdog.device.exists():
-        yield f"node.{node}.watchdog", f"{watchdog.device} is not here (modprobe softdog?): nothing runs before it is"
+        yield (
+            f"node.{node}.watchdog",
+            f"{watchdog.device} is missing (modprobe softdog?). This node runs no group without it",
+        )
     if config.self_fence is SelfFence.REBOOT and not os.access(config.sysrq_trigger, os.W_OK):
-        yield "cluster.self_fence", f"{config.sysrq_trigger} can't be written: this machine can't be reset by it"
+        yield "cluster.self_fence", f"{config.sysrq_trigger} can't be written, so the guard can't reset this machine"
     for link in config.links:
         interface, address, device = link.interfaces.get(node), link.addresses.get(node), link.devices.get(node)
         if interface and interface not in interfaces:
             here = ", ".join(sorted(interfaces))
-            yield f"link.{link.name}.interface", f"{interface} is not here (there is {here}): hamgrd waits for it"
+            yield (
+                f"link.{link.name}.interface",
+                f"{interface} is not here (this machine has {here}): hamgrd waits for it",
+            )
         if address and not has_address(address):
             yield f"node.{node}.address.{link.name}", f"this machine does not have {address}: hamgrd waits for it"
         if device and not Path(device).exists():
             yield f"link.{link.name}.device", f"{device} is not here: hamgrd waits for it"
     if config.arbiter is not None and config.arbiter.identity is not None and not config.arbiter.identity.exists():
-        yield "arbiter.identity", f"{config.arbiter.identity} is not here: no vote from the arbiter before `hamgr join`"
+        yield (
+            "arbiter.identity",
+            f"{config.arbiter.identity} is not here. The arbiter gives no vote until you run `hamgr join`",
+        )
     for check in config.health_checks:
         if not _executable(Path(check.command[0])):
             fault = f"{check.command[0]} is not here, or not executable"
-            yield f"health.{check.name}.command", f"{fault}: this node counts as {check.weight} less well"
+            yield f"health.{check.name}.command", f"{fault}: this node's health drops by {check.weight}"
     for alert in config.alerts:
         for key, fault in _alert_faults(alert):
             yield f"alert.{alert.name}.{key}", f"{fault}: this alert will not get through"
@@ -194,10 +203,10 @@ def _key_file(config: Config) -> Iterator[tuple[str, str, str]]:
     try:
         mode = readable_mode(file)
     except OSError as error:
-        yield key, f"{file}: {error.strerror}", "a key file, made by `hamgr key`, the same on all nodes"
+        yield key, f"{file}: {error.strerror}", "the same key file on all nodes (`hamgr key new` creates one)"
         return
     if mode & 0o077:
-        yield key, f"{file} with mode {mode:04o}", "mode 0600: whoever reads the key can speak as a node"
+        yield key, f"{file} with mode {mode:04o}", "mode 0600, because anyone who reads the key can act as a node"
 
 
 def _certificates(config: Config) -> Iterator[tuple[str, str, str]]:
@@ -218,7 +227,7 @@ def _tls_key(config: Config) -> Iterator[tuple[str, str, str]]:
         return
     if mode & 0o077:
         found = f"{config.tls.key} with mode {mode:04o}"
-        yield "tls.key", found, "mode 0600: whoever reads the key can speak as this node"
+        yield "tls.key", found, "mode 0600, because anyone who reads the key can act as this node"
 
 
 def _state_dir(config: Config) -> Iterator[tuple[str, str, str]]:

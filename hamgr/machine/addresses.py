@@ -204,7 +204,7 @@ class Kernel(Shared):
     def _receive(self) -> None:
         events = self._events.events()
         if events is None or self._stale:
-            log.info("netlink: events were lost; reading all addresses anew")
+            log.info("netlink: events were lost; reading all addresses again")
             self._read_all()
         else:
             self._backlog += events

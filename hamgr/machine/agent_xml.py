@@ -65,7 +65,9 @@ def read(xml: bytes, reader: Reader, word: str, encoding: str | None = None) -> 
         parser.Parse(xml, True)
     except expat.ExpatError as error:
         where = f"line {error.lineno}: {expat.ErrorString(error.code)}"
-        raise MetadataError(f"its {word} is no XML: {where}" if xml.strip() else f"it prints no {word}") from error
+        raise MetadataError(
+            f"its {word} is not valid XML: {where}" if xml.strip() else f"it prints no {word}"
+        ) from error
     except LookupError as error:
         raise MetadataError(f"its {word} can't be read: {error}") from error
     if not rooted:

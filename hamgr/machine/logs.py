@@ -63,7 +63,7 @@ class LogThread(QueueHandler):
         while (record := self._lines.get()) is not None:
             dropped, self.dropped = self.dropped, 0
             if dropped:
-                text = f"{dropped} log lines were dropped: whoever reads them is too slow"
+                text = f"{dropped} log lines were dropped, because the log's reader is too slow"
                 self._write(logging.makeLogRecord({"levelname": "WARNING", "msg": text}))
             self._write(record)
 

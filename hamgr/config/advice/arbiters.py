@@ -22,8 +22,16 @@ def warnings(config: Config) -> Iterator[tuple[str, str]]:
     key = "arbiter.addresses" if config.arbiter.more else "arbiter.address"
     for address, _port in config.arbiter.places:
         if ipaddress.ip_address(address).is_loopback:
-            yield key, f"{address} is another machine on each node: every node would ask an arbiter of its own"
+            yield (
+                key,
+                f"{address} is a loopback address, so each node would ask a different arbiter. Use the address of a "
+                "third host",
+            )
         elif node := nodes.get(address):
-            yield key, f"{address} is node {node}: when that is lost, so is the arbiter's vote; put it on a third host"
+            yield (
+                key,
+                f"{address} is node {node}. If that node fails, the arbiter's vote is lost too. Put the arbiter on a "
+                "third host",
+            )
         elif group := groups.get(address):
             yield key, f"{address} is the address of group {group}, which moves; put the arbiter on a third host"

@@ -14,26 +14,26 @@ _FENCE_ADDRESS_OPTIONS = ("ip", "ipaddr", "ipaddress")
 
 _WEAK_AGENTS = {
     "fence_dummy": (
-        "fence_dummy turns nothing off and says that it did: a node {node} that still lives "
-        "can run its groups beside the survivor; use it in tests only"
+        "fence_dummy turns nothing off, but reports success. Node {node} can then run its groups at the same time as "
+        "another node. Use it in tests only"
     ),
     "fence_hamgr_null": (
-        "fence_hamgr_null turns nothing off and says that it did: a node {node} that still lives "
-        "can run its groups beside the survivor; use it in tests only"
+        "fence_hamgr_null turns nothing off, but reports success. Node {node} can then run its groups at the same "
+        "time as another node. Use it in tests only"
     ),
     "fence_hamgr_ssh": (
-        "fence_hamgr_ssh is weaker than a power switch: node {node} itself says that it dies, and silence proves it; "
-        "when {node} hangs or can't be reached it is not fenced, and its groups stay down; "
-        "it should have a device that needs nothing of {node} as well"
+        "fence_hamgr_ssh is weaker than a power switch: it asks node {node} to stop, and takes silence as proof. If "
+        "{node} hangs or is unreachable, fencing fails and its groups stay down. Add a device that works without "
+        "{node}"
     ),
     "fence_hamgr_disk": (
-        "fence_hamgr_disk is weaker than a power switch: node {node} itself says that it dies; when {node} is without "
-        "power or has lost the disk it is not fenced, and its groups stay down; "
-        "it should have a device that needs nothing of {node} as well"
+        "fence_hamgr_disk is weaker than a power switch: node {node} must confirm its own reset. If {node} has lost "
+        "its power or the disk, fencing fails and its groups stay down. Add a device that works without {node}"
     ),
     "fence_hamgr_stonith": (
-        "fence_hamgr_stonith believes what the plug-in says, for nothing can be read back: a node {node} that still "
-        "lives can run its groups beside the survivor; use an agent of fence-agents if there is one for the device"
+        "fence_hamgr_stonith believes what the plug-in says, and can't read the power state. If the plug-in is "
+        "wrong, node {node} and another node can run the same groups. Use an agent of the package fence-agents if "
+        "one fits the device"
     ),
 }
 """Agents that may be wrong, or can't help when it matters, and what that leads to."""
@@ -47,9 +47,9 @@ PROVEN_DEADTIMES, LONGEST_PROVEN = 2, 10.0
 """Of a shared disk, as `hamgr disk init` makes it; the second in seconds."""
 
 _WITHOUT_ON = {
-    "fence_hamgr_disk": "a node that swallowed its pill was only reset, and boots by itself",
-    "fence_hamgr_ssh": "a node that was reset by it boots by itself, and one that was powered off stays off",
-    "fence_hamgr_manual": "a human switches the node on",
+    "fence_hamgr_disk": "a poison pill only resets the node, which then boots by itself",
+    "fence_hamgr_ssh": "after a reset the node boots by itself, and after a power-off it stays off",
+    "fence_hamgr_manual": "an administrator must switch the node on",
 }
 """Agents that can't switch a node on again, and what comes of it."""
 
@@ -59,8 +59,8 @@ def warnings(config: Config) -> Iterator[tuple[str, str]]:
         if node.fence_levels == 0:
             yield (
                 f"node.{node.name}",
-                f"no fence device for node {node.name}: when it dies, its groups stay down until an operator says "
-                f'`hamgr fence ack {node.name}`; add [fence.NAME] with node = "{node.name}"',
+                f"no fence device for node {node.name}. If it fails, its groups stay down until you run `hamgr fence "
+                f'ack {node.name}`. Add [fence.NAME] with node = "{node.name}"',
             )
     for device in config.fence_devices:
         yield from _of_device(config, device)
@@ -73,8 +73,8 @@ def _of_device(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str,
     if device.options.get("missing_as_off", "0") != "0":
         yield (
             f"fence.{device.name}.options.missing_as_off",
-            "a machine that the device does not know reads off, also when its name is wrong: that does not count,"
-            f" and {device.node} is not fenced unless another device of its level knows it; leave the option out",
+            "with this option, the agent reports an unknown or misspelled machine as off. hamgr does not accept "
+            f"that, so {device.node} is fenced only if another device of this level knows it. Remove the option",
         )
     if agent in _WEAK_AGENTS:
         yield f"fence.{device.name}.agent", _WEAK_AGENTS[agent].format(node=device.node)
@@ -84,8 +84,8 @@ def _of_device(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str,
     if agent == "fence_hamgr_disk" and not any(link.reset and device.node in link.nodes for link in config.links):
         yield (
             f"fence.{device.name}.agent",
-            f"node {device.node} would do nothing for a poison pill: it has no link of kind disk with `reset`; add "
-            'reset = "/proc/sysrq-trigger" to the link with the same device',
+            f"node {device.node} would ignore a poison pill, because it has no disk link with `reset`. Add reset = "
+            '"/proc/sysrq-trigger" to the link with the same device',
         )
     if shuts_out_only(device) and alone(config, device):
         yield f"fence.{device.name}.agent", _shut_out(device)
@@ -100,14 +100,14 @@ def _stays_off(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str,
     if config.fence_reboots and agent in _WITHOUT_ON:
         yield (
             f"fence.{device.name}.agent",
-            f'fence_action = "reboot" switches nothing on with {agent}: {_WITHOUT_ON[agent]}; for the rest, give '
-            f"node {device.node} a device that can, in the same level",
+            f'fence_action = "reboot" switches nothing on with {agent}: {_WITHOUT_ON[agent]}. To have node '
+            f"{device.node} switched on, add a power switch to the same level",
         )
     elif config.fence_reboots and agent in known_agents.WITHOUT_POWER and _nobody_switches_on(config, device):
         yield (
             f"fence.{device.name}.agent",
-            f'fence_action = "reboot" switches nothing on with {agent}: {device.node} stays as it is; give it a'
-            " device that switches its power, in the same level",
+            f'fence_action = "reboot" switches nothing on with {agent}. To have node {device.node} switched on, add a '
+            "power switch to the same level",
         )
 
 
@@ -118,9 +118,9 @@ def _on_own_link(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[st
         if network and network == usual_network(link.addresses.get(device.node, "")):
             yield (
                 f"fence.{device.name}.options",
-                f"the fence device on the node's own link: {address} and link {link.name} of node "
-                f"{device.node} are in one network, and when that fails the node is both silent and can't be "
-                "fenced, so its groups stay down; put the device on another network",
+                f"the fence device {address} and link {link.name} of node {device.node} are in one network. If that "
+                "network fails, the node looks dead and can't be fenced, so its groups stay down. Put the device on "
+                "another network",
             )
 
 
@@ -131,8 +131,8 @@ def passwords(config: Config) -> Iterator[tuple[str, str]]:
     for name, option, instead in secrets.inline(config):
         yield (
             f"fence.{name}.options.{option}",
-            "it stands in this file, and whoever reads that on any node has it; put it into a file of its own on each"
-            f" node, mode 0600, and name that: {instead}",
+            "anyone who can read this file on any node can read this password. Move it to a separate file with mode "
+            f"0600 on each node, and set {instead}",
         )
 
 
@@ -143,14 +143,14 @@ def delays(config: Config) -> Iterator[tuple[str, str]]:
         if spec.fence_delay != DEFAULT_FENCE_DELAY or spec.fence_delay_random:
             yield (
                 "cluster.fence_delay",
-                "has no effect: only one side of this cluster can have a majority, and no other fences; leave it out",
+                "has no effect, because only one side of this cluster can have a majority and fence. Remove it",
             )
         return
     if not (spec.fence_delay or spec.fence_delay_random or any(node.level_delay(0) for node in spec.nodes)):
         yield (
             "cluster.fence_delay",
-            "nobody waits: two nodes that lose each other shoot at once, and both go; set fence_delay, or a delay for"
-            " the devices of the node that shall survive",
+            "neither node waits before it fences. If the nodes lose contact, they can switch each other off. Set "
+            "fence_delay, or set a delay on the devices of the node that should survive",
         )
     for device in config.fence_devices:
         least = _least_time(config, device)
@@ -158,9 +158,9 @@ def delays(config: Config) -> Iterator[tuple[str, str]]:
         if 0 < lead <= least:
             yield (
                 f"fence.{device.name}",
-                f"an off takes at least {show(least)}, and {device.node} waits {show(lead)} before it shoots: when the"
-                " nodes lose each other, it gives its order before it is off, and both go; set cluster.fence_delay"
-                f" above {show(least)}, or add [arbiter] on a third host",
+                f"this device needs at least {show(least)}, but {device.node} waits only {show(lead)} before it "
+                "fences. If the nodes lose contact, they can switch each other off. Set cluster.fence_delay above "
+                f"{show(least)}, or add [arbiter] on a third host",
             )
 
 
@@ -183,11 +183,11 @@ def _number(text: str) -> float:
 
 def _shut_out(device: FenceDeviceConfig) -> str:
     agent, node = known_agents.name(device), device.node
-    weaker = f"{agent} is weaker than a power switch: it shuts node {node} out of its disks, and {node} runs on"
-    ends = f"its addresses and services end only when {node} sees that, or by its guard"
+    weaker = f"{agent} is weaker than a power switch: it shuts node {node} out of its disks, but {node} keeps running"
+    ends = f"Its addresses and services stop only when {node} notices that, or when its guard stops them"
     if agent in known_agents.FABRIC and not device.unfence:
-        ends += f", and {node} stays shut out until somebody lets it in (unfence = true: {node} itself)"
-    return f"{weaker}; {ends}; put a power switch into the same level, or give {node} a watchdog"
+        ends += f". Node {node} stays shut out until you let it in (with unfence = true, it does that itself)"
+    return f"{weaker}. {ends}. Add a power switch to the same level, or give {node} a watchdog"
 
 
 def _nobody_switches_on(config: Config, device: FenceDeviceConfig) -> bool:
@@ -200,11 +200,14 @@ def _switches_nothing(config: Config, device: FenceDeviceConfig) -> Iterator[tup
     agent, node = known_agents.name(device), device.node
     level = [other for other in config.fence_devices if (other.node, other.level) == (node, device.level)]
     behind = level[level.index(device) + 1 :]
-    why = f"{agent} proves nothing about node {node}, for {known_agents.SWITCHES_NOTHING[agent]}"
+    why = f"{agent} proves nothing about node {node}, because {known_agents.SWITCHES_NOTHING[agent]}"
     if all(known_agents.name(other) in known_agents.SWITCHES_NOTHING for other in level):
-        yield f"fence.{device.name}.agent", f"{why}: this level never fences it; add a device that switches it"
+        yield f"fence.{device.name}.agent", f"{why}. This level can never fence the node. Add a power switch"
     elif agent == "fence_heuristics_ping" and not behind:
-        yield f"fence.{device.name}.agent", f"{why}, and holds nobody back: put it before the others of its level"
+        yield (
+            f"fence.{device.name}.agent",
+            f"{why}. As the last device of its level it has no effect. Put it before the others",
+        )
 
 
 def _manual(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str]]:
@@ -213,14 +216,14 @@ def _manual(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, st
     if not others:
         yield (
             f"fence.{device.name}.agent",
-            f"only a human fences node {device.node}: when it dies, its groups stay down until one says "
-            f"`hamgr fence ack {device.node}`; add a device at a level before",
+            f"node {device.node} has only manual fencing. If it fails, its groups stay down until you run `hamgr "
+            f"fence ack {device.node}`. Add a device at a lower level",
         )
     elif any(other.level == device.level for other in others):
         yield (
             f"fence.{device.name}.level",
-            f"level {device.level} of node {device.node} never succeeds: {_MANUAL} does not by itself, and all devices "
-            "of a level must; give it a level of its own, the last",
+            f"level {device.level} of node {device.node} never succeeds. All devices of a level must succeed, and "
+            f"{_MANUAL} needs an administrator. Put it alone in the last level",
         )
 
 
@@ -233,6 +236,6 @@ def _proof(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str
         if address and address not in watched:
             yield (
                 f"fence.{device.name}.options.proof_addresses",
-                f"{address} of link {link.name} is not among them: node {device.node} may live on there, and count as "
-                "off; add it",
+                f"{address} of link {link.name} is not in the list. Node {device.node} could count as off while it "
+                "still answers there. Add the address",
             )

@@ -31,39 +31,39 @@ def _votes(config: Config) -> Iterator[tuple[str, str]]:
     electorate = spec.electorate
     if not spec.arbiter and electorate.evenly_split():
         if spec.auto_tie_breaker:
-            happens = "the half with the auto_tie_breaker goes on, be it the one that can serve or not"
+            happens = "after a split, the half with the auto_tie_breaker continues, even if clients can't reach it"
         elif spec.two_node:
-            happens = "when the nodes lose each other, whoever fences first wins (two_node)"
+            happens = "if the nodes lose contact, the node that fences first wins (two_node)"
         else:
             half, what = electorate.votes // 2, "nodes" if electorate.votes == len(spec.nodes) else "votes"
             happens = f"a split into {half} and {half} {what} leaves no quorum, and every group stops"
-        yield "arbiter", f"no arbiter with an even number of votes: {happens}; add [arbiter] on a third host"
+        yield "arbiter", f"no arbiter with an even number of votes: {happens}. Add [arbiter] on a third host"
     for node in spec.nodes:
         if node.votes >= electorate.majority and not electorate.alone:
             yield (
                 f"node.{node.name}.votes",
-                f"{node.votes} of {electorate.votes} votes are a quorum alone: without {node.name} the others run"
-                " nothing, and if its state directory is lost nobody can tell it what it has to know",
+                f"node {node.name} has {node.votes} of {electorate.votes} votes, which is a quorum. Without it, the "
+                "other nodes run nothing. If it loses its state directory, it can't recover its state from them",
             )
     nodes_alone = electorate.votes - electorate.arbiter
     if electorate.arbiter == 1 and nodes_alone % 2 and nodes_alone > 1:
         yield (
             "arbiter",
-            f"no split cuts {nodes_alone} votes of nodes into halves, and with the arbiter's a quorum needs"
-            f" {electorate.majority} of {electorate.votes} also while it is away, where {nodes_alone // 2 + 1} of"
-            f' {nodes_alone} would do; leave [arbiter] out, or say algorithm = "lms" in [quorum]',
+            f"the nodes have {nodes_alone} votes, so they can't tie. The arbiter raises the quorum from "
+            f"{nodes_alone // 2 + 1} of {nodes_alone} votes to {electorate.majority} of {electorate.votes}, even "
+            'while it is unreachable. Remove [arbiter], or set algorithm = "lms" in [quorum]',
         )
     if electorate.arbiter > 1:
         yield (
             "quorum.algorithm",
-            f'with "lms" the arbiter has {electorate.arbiter} of {electorate.votes} votes: while it is away, all nodes'
-            " that have a vote must be there, or every group stops",
+            f'with "lms" the arbiter has {electorate.arbiter} of {electorate.votes} votes. While it is unreachable, '
+            "the loss of any voting node stops every group",
         )
     if spec.arbiter and not spec.tie_breaker:
         yield (
             "arbiter.tie_breaker",
-            "no tie-breaker: when both sides of a split are equal in everything, the arbiter has no rule of "
-            f'yours to choose by; name the node that shall win, such as "{spec.nodes[0].name}"',
+            "no tie-breaker is set. Name the node that should win when both sides of a split are equal, such as "
+            f'"{spec.nodes[0].name}"',
         )
 
 
@@ -72,21 +72,20 @@ def _timing(config: Config) -> Iterator[tuple[str, str]]:
     if times.deadtime < 3 * times.keepalive:
         yield (
             "timing.deadtime",
-            f"deadtime {show(times.deadtime)} is under 3 keepalives of {show(times.keepalive)}: two lost packets "
-            f"get a healthy node fenced; set deadtime to {show(3 * times.keepalive)} or more",
+            f"deadtime {show(times.deadtime)} is under 3 keepalives of {show(times.keepalive)}. Two lost packets can "
+            f"get a healthy node fenced. Set deadtime to {show(3 * times.keepalive)} or more",
         )
     if times.initdead < 2 * times.deadtime:
         yield (
             "timing.initdead",
-            f"initdead {show(times.initdead)} is under twice the deadtime {show(times.deadtime)}: a node that boots "
-            f"a little later is fenced at start; set initdead to {show(2 * times.deadtime)} or more",
+            f"initdead {show(times.initdead)} is under twice the deadtime {show(times.deadtime)}. A node that boots a "
+            f"little late gets fenced. Set initdead to {show(2 * times.deadtime)} or more",
         )
     if times.lease < 2 * times.deadtime:
         yield (
             "timing.lease",
-            f"lease {show(times.lease)} is under twice the deadtime {show(times.deadtime)}: groups may be stopped "
-            "while a new coordinator is still being elected; "
-            f"set lease to {show(2 * times.deadtime + times.settle)} or more",
+            f"lease {show(times.lease)} is under twice the deadtime {show(times.deadtime)}. Groups may stop while the "
+            f"nodes elect a new coordinator. Set lease to {show(2 * times.deadtime + times.settle)} or more",
         )
 
 
@@ -95,8 +94,8 @@ def _links(config: Config) -> Iterator[tuple[str, str]]:
         name = config.links[0].name
         yield (
             "link",
-            f"only one link ({name}): one broken cable looks like a dead node, which is then fenced; "
-            "add a second link over other hardware",
+            f"only one link ({name}). If its cable breaks, a healthy node looks dead and gets fenced. Add a second "
+            "link over other hardware",
         )
         return
     for node in config.spec.names:
@@ -104,15 +103,15 @@ def _links(config: Config) -> Iterator[tuple[str, str]]:
         if len(interfaces) == 1 and "" not in interfaces:
             yield (
                 "link",
-                f"all links use interface {interfaces.pop()} on node {node}: when it fails, all links fail and a "
-                "node is fenced; put one link on another interface",
+                f"all links use interface {interfaces.pop()} on node {node}. If it fails, a healthy node gets fenced. "
+                "Put one link on another interface",
             )
             return
     if all(link.addresses and _networks(link) == _networks(config.links[0]) for link in config.links):
         yield (
             "link",
-            "all links are in the same subnet: one broken switch cuts them all and a node is fenced; "
-            "put one link on another network",
+            "all links are in the same subnet. If its switch fails, a healthy node gets fenced. Put one link on "
+            "another network",
         )
 
 
@@ -120,14 +119,14 @@ def _self_fencing(config: Config) -> Iterator[tuple[str, str]]:
     for node in config.watchdogs if config.spec.two_node else ():
         yield (
             f"node.{node}.watchdog",
-            "without an arbiter the other of two nodes can't rely on it: each is a quorum alone, so neither's lease"
-            " ever ends; add [arbiter] on a third host",
+            "the other node can't rely on this watchdog. Without an arbiter, each of two nodes has a quorum alone, "
+            "so its lease never ends. Add [arbiter] on a third host",
         )
     if config.self_fence is SelfFence.NONE:
         yield (
             "cluster.self_fence",
-            "nothing ends what a node runs when its hamgrd is dead or hangs: its addresses stay until it is fenced;"
-            ' "stop" has them taken away when the lease is over',
+            'if hamgrd dies or hangs, the node keeps its addresses and services until it is fenced. With "stop", the '
+            "guard stops them when the lease ends",
         )
 
 
@@ -136,8 +135,8 @@ def _groups(config: Config) -> Iterator[tuple[str, str]]:
         if len(group.nodes) == 1:
             yield (
                 f"group.{group.name}.nodes",
-                f"only node {group.nodes[0]} may run group {group.name}: when it dies the group stays down; "
-                "name a second node",
+                f"only node {group.nodes[0]} may run group {group.name}. If that node fails, the group stays down. "
+                "Add a second node",
             )
         elif group.needs:
             able = [node.name for node in config.spec.nodes if node.name in (group.nodes or config.spec.names)]
@@ -145,8 +144,8 @@ def _groups(config: Config) -> Iterator[tuple[str, str]]:
             if len(fits) == 1:
                 yield (
                     f"group.{group.name}.needs",
-                    f"only node {fits[0]} has room for group {group.name}: when it dies the group stays down; "
-                    "have a second node that could take it",
+                    f"only node {fits[0]} has room for group {group.name}. If that node fails, the group stays down. "
+                    "Give a second node enough capacity",
                 )
 
 

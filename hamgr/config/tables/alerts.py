@@ -156,7 +156,7 @@ def _webhook(table: Table) -> WebhookConfig:
     url = table.text("webhook", required=URL, check=_check_url)
     if url and urlsplit(url).username is not None:
         # Not shown: `hamgr check` may be seen by others than the file.
-        allowed = "a URL without: use token_file or headers"
+        allowed = "a URL without them (use token_file or headers)"
         table.mistakes.note(table.key("webhook"), "a user or a password in it", allowed)
     ca_file = table.optional_path("ca_file")
     if ca_file is not None and url.startswith("http:"):

@@ -30,6 +30,8 @@ def check(group: Table, needs: Amounts, nodes: tuple[str, ...], capacities: Mapp
         key = f"{group.key('needs')}.{what}"
         if what not in known:
             allowed = either(sorted(known)) if known else "nothing: no [node.NAME] has a capacity"
-            group.mistakes.note(key, f"{describe(what)}, of which no node has any", allowed + did_you_mean(what, known))
+            group.mistakes.note(
+                key, f"{describe(what)}, which is in no node's capacity", allowed + did_you_mean(what, known)
+            )
         elif amount > most:
             group.mistakes.note(key, str(amount), f"up to {most}, the most that one of its nodes has")

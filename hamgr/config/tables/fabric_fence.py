@@ -31,7 +31,7 @@ def read_check(table: Table, unfence: bool | None) -> float:
     """Seconds between two looks of a node whether it was shut out; 0 for none."""
     found = table.duration("unfence_check", UNFENCE_CHECK if unfence else 0.0, 0.0)
     if "unfence_check" in table.values and not unfence:
-        table.wrong("unfence_check", "nothing without unfence = true")
+        table.wrong("unfence_check", "this key only with unfence = true")
     elif 0 < found < SHORTEST_CHECK:
         table.wrong("unfence_check", f"{show(SHORTEST_CHECK)} or more, or 0 for never")
     return found
@@ -71,7 +71,7 @@ def check(config: Config, mistakes: Mistakes) -> None:
 def _problems(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, str, str]]:
     here = f"fence.{device.name}"
     if not device.unfence:
-        yield f"{here}.unfence", "false", f"true: {device.node} registers its key by it"
+        yield f"{here}.unfence", "false", f"true, so that {device.node} registers its key"
         return
     proof = _seconds(device.options.get("proof_time", "0"))
     if proof is not None and device.timeout < proof + LONGEST_READING:
@@ -89,8 +89,8 @@ def _problems(config: Config, device: FenceDeviceConfig) -> Iterator[tuple[str, 
     needed = config.spec.timing.lease + device.unfence_check + MARGIN
     if proof is not None and proof < needed:
         allowed = (
-            f"{needed:g} or more (lease, unfence_check and {show(MARGIN)}: so long addresses may stay on "
-            f"{device.node}), or a power switch in the same level"
+            f"{needed:g} or more (addresses may stay on {device.node} for lease + unfence_check + {show(MARGIN)}), or "
+            "a power switch in the same level"
         )
         yield f"{here}.options.proof_time", f"{proof:g}", allowed
 

@@ -45,7 +45,7 @@ def read(
         if allowed := check_name(name):
             root.mistakes.note(table.path, describe(name), allowed)
         if name in SELECTIONS:
-            allowed = f"a name that is no word of `hamgr takeover`: {either(SELECTIONS)}"
+            allowed = f"any name except {either(SELECTIONS)}, which `hamgr takeover` uses"
             root.mistakes.note(table.path, describe(name), allowed)
         where = table.texts("nodes", (), "an array of node names")
         for node in where:
@@ -100,7 +100,9 @@ def takeover_delay(table: Table, mode: Mode) -> float:
     """Of a group, or of the cluster."""
     delay = table.duration("takeover_delay", 0.0, 0.0)
     if delay and mode is not Mode.AUTOMATIC:
-        table.wrong("takeover_delay", f'none with mode = "{mode.value}": a human is waited for as long as it takes')
+        table.wrong(
+            "takeover_delay", f'no delay with mode = "{mode.value}", which waits for an administrator without a limit'
+        )
     return delay
 
 
@@ -121,13 +123,13 @@ def _check_order(root: Table, specs: list[GroupSpec]) -> None:
     try:
         ClusterSpec("", (), tuple(specs)).in_placing_order()
     except ValueError as error:
-        found = f"a circle: {error} look at each other (together_with, apart_from, after)"
-        root.mistakes.note("group", found, "groups of which one comes first")
+        found = f"a circle: {error} depend on each other (together_with, apart_from, after)"
+        root.mistakes.note("group", found, "dependencies without a circle")
 
 
 def _window(table: Table) -> tuple[int, int] | None:
     """ "22:00-05:30" as minutes since midnight."""
-    wanted = 'a time of day from and to, such as "22:00-05:30"'
+    wanted = 'a start and an end time, such as "22:00-05:30"'
 
     def convert(value: Any) -> tuple[int, int]:
         match = _WINDOW.fullmatch(value) if isinstance(value, str) else None
@@ -139,7 +141,7 @@ def _window(table: Table) -> tuple[int, int] | None:
     nothing: tuple[int, int] | None = None
     found = table.take("failback_window", nothing, convert)
     if found is not None and table.values.get("auto_failback") is False:
-        table.wrong("failback_window", "none with auto_failback = false")
+        table.wrong("failback_window", "this key only with auto_failback = true")
     return found
 
 

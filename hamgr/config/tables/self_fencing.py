@@ -29,7 +29,7 @@ def _watchdog(node: Table, on_quorum_loss: QuorumLoss) -> WatchdogConfig | None:
     if "watchdog" not in node.values:
         for key in DETAILS:
             if key in node.values:
-                node.wrong(key, f"nothing without {node.key('watchdog')}")
+                node.wrong(key, f"this key only with {node.key('watchdog')}")
         return None
     if timeout is None:
         if "watchdog_timeout" not in node.values:
@@ -40,5 +40,8 @@ def _watchdog(node: Table, on_quorum_loss: QuorumLoss) -> WatchdogConfig | None:
     if pretimeout is not None and (pretimeout != int(pretimeout) or pretimeout >= timeout or not ioctls):
         node.wrong("watchdog_pretimeout", f"whole seconds under {show(timeout)}, and a device with ioctls")
     if on_quorum_loss is QuorumLoss.FREEZE:
-        node.wrong("watchdog", 'nothing with on_quorum_loss = "freeze": a watchdog resets a node that lost its quorum')
+        node.wrong(
+            "watchdog",
+            'no watchdog with on_quorum_loss = "freeze", because a watchdog resets a node that lost its quorum',
+        )
     return WatchdogConfig(device, timeout, pretimeout or 0.0, ioctls)

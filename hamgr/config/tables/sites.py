@@ -31,7 +31,7 @@ def read(root: Table, nodes: Collection[str], devices: Collection[str]) -> tuple
     if found:
         for node in nodes:
             if f"nodes {node}" not in seen:
-                root.mistakes.note("site", f"node {node} in no site", "every node in one, if there are sites")
+                root.mistakes.note("site", f"node {node} in no site", "every node in one site, or no sites at all")
     return tuple(found)
 
 
@@ -45,19 +45,19 @@ def warnings(config: Config) -> Iterator[tuple[str, str]]:
             continue
         left = electorate.count(rest, arbiter=config.spec.arbiter)
         if left < electorate.majority:
-            help_ = "" if config.spec.arbiter else "; add [arbiter] on a third site"
+            help_ = "" if config.spec.arbiter else ". Add [arbiter] on a third site"
             yield (
                 f"site.{site.name}",
-                f"without site {site.name} {left} of {electorate.votes} votes are left, and {electorate.majority} are a"
-                f" quorum: the others run nothing{help_}",
+                f"if site {site.name} is lost, {left} of {electorate.votes} votes are left. A quorum needs "
+                f"{electorate.majority}, so the other sites run nothing{help_}",
             )
         helpless = [node for node in site.nodes if node not in config.watchdogs and not _reached(config, site, node)]
         if helpless:
             yield (
                 f"site.{site.name}",
-                f"when site {site.name} is lost with its devices, nothing confirms that {' and '.join(helpless)} are"
-                " off, and their groups wait for a human (hamgr fence ack); give them watchdogs, or devices that"
-                " stand elsewhere",
+                f"if site {site.name} is lost with its devices, hamgr can't fence {' and '.join(helpless)}. Their "
+                "groups stay down until you run `hamgr fence ack`. Give them watchdogs, or fence devices at another "
+                "site",
             )
     for group in config.spec.groups:
         homes = {at[node].name for node in group.nodes or config.spec.names if node in at}
@@ -65,7 +65,7 @@ def warnings(config: Config) -> Iterator[tuple[str, str]]:
             (home,) = homes
             yield (
                 f"group.{group.name}.nodes",
-                f"all nodes of group {group.name} are in site {home}: it is lost with it",
+                f"all nodes of group {group.name} are in site {home}. If that site is lost, the group stays down",
             )
 
 

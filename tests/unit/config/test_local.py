@@ -71,7 +71,9 @@ def test_a_node_that_is_not_configured(directory: Path) -> None:
 def test_a_missing_key(directory: Path) -> None:
     (directory / "key").unlink()
     (problem,) = problems(directory)
-    assert problem.startswith(f"cluster.key_file: found {directory}/key: No such file or directory, allowed a key file")
+    assert problem.startswith(
+        f"cluster.key_file: found {directory}/key: No such file or directory, allowed the same key"
+    )
 
 
 def test_a_key_that_others_can_read(directory: Path) -> None:
@@ -93,7 +95,7 @@ def test_what_is_here_is_not_told_of(directory: Path) -> None:
 
 def test_an_interface_that_is_not_here_is_waited_for(directory: Path) -> None:
     (warning,) = warned(directory, 'interface = "lo"', 'interface = "nope7"')
-    assert warning.startswith("link.one.interface: warning: nope7 is not here (there is ")
+    assert warning.startswith("link.one.interface: warning: nope7 is not here (this machine has ")
     assert warning.endswith("): hamgrd waits for it")
 
 

@@ -52,7 +52,7 @@ def test_a_password_in_the_file_is_advised_against(tmp_path: Path) -> None:
     path.write_text(EXAMPLE.replace(IN_A_FILE, 'password = "hunter2"', 1))
     (warning,) = warnings(load(path))
     assert warning.key == "fence.bmc-a.options.password"
-    assert warning.text.endswith("mode 0600, and name that: password_file")
+    assert warning.text.endswith("mode 0600 on each node, and set password_file")
     assert "hunter2" not in warning.text
 
 

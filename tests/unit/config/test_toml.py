@@ -108,7 +108,7 @@ def test_votes_of_a_node(tmp_path: Path) -> None:
     assert changed(tmp_path, ("[node.a]", "[node.a]\nvotes = -1")) == [
         "node.a.votes: found -1, allowed a whole number from 0 to 255"
     ]
-    assert changed(tmp_path, a, b) == ["node: found votes = 0 for every node, allowed a vote for one node at least"]
+    assert changed(tmp_path, a, b) == ["node: found votes = 0 for every node, allowed at least one node with a vote"]
     file = tmp_path / "hamgr.toml"
     file.write_text(EXAMPLE.read_text().replace(*a))
     assert load(file).spec.electorate == Electorate({"a": 0, "b": 1}, arbiter=1)
@@ -127,7 +127,7 @@ def test_the_algorithm_of_the_arbiters_votes(tmp_path: Path) -> None:
     file.write_text(before + rest[rest.index("[link.lan]") :])
     with pytest.raises(ConfigError) as found:
         load(file)
-    assert 'quorum.algorithm: found "lms", allowed nothing without [arbiter]' in str(found.value)
+    assert 'quorum.algorithm: found "lms", allowed this key only with [arbiter]' in str(found.value)
 
 
 def test_last_man_standing_and_the_tie_breaker_of_an_even_cluster(tmp_path: Path) -> None:
@@ -135,10 +135,10 @@ def test_last_man_standing_and_the_tie_breaker_of_an_even_cluster(tmp_path: Path
         'quorum.auto_tie_breaker: found "x", allowed "lowest" or "a" or "b"'
     ]
     assert changed(tmp_path, ("[arbiter]", '[quorum]\nauto_tie_breaker = "b"\n[arbiter]')) == [
-        'quorum.auto_tie_breaker: found "b", allowed nothing with [arbiter], which decides between two halves'
+        'quorum.auto_tie_breaker: found "b", allowed this key only without [arbiter], because the arbiter breaks ties'
     ]
     assert changed(tmp_path, ("[arbiter]", '[quorum]\nlast_man_standing_window = "5s"\n[arbiter]')) == [
-        'quorum.last_man_standing_window: found "5s", allowed nothing without last_man_standing = true'
+        'quorum.last_man_standing_window: found "5s", allowed this key only with last_man_standing = true'
     ]
     text = EXAMPLE.read_text()
     before, _, rest = text.partition("[arbiter]")
@@ -180,7 +180,8 @@ def test_groups_have_the_mode_of_the_cluster_unless_they_say_another(tmp_path: P
     assert [load(file).spec.mode, load(file).spec.group("web").mode] == [Mode.AUTOMATIC, Mode.MANUAL]
     (sentence,) = changed(tmp_path, ("[cluster]", '[cluster]\nmode = "ask"\ntakeover_delay = "5s"'))
     assert sentence == (
-        'cluster.takeover_delay: found "5s", allowed none with mode = "ask": a human is waited for as long as it takes'
+        'cluster.takeover_delay: found "5s", allowed no delay with mode = "ask",'
+        " which waits for an administrator without a limit"
     )
 
 

@@ -94,7 +94,7 @@ def test_a_reader_that_does_not_read_holds_nobody_up_and_is_told_what_it_missed(
     text, deadline = b"", time.monotonic() + 20
     while b"log lines were dropped" not in text and time.monotonic() < deadline:
         text += os.read(reader, 1 << 16)
-    assert b"log lines were dropped: whoever reads them is too slow" in text
+    assert b"log lines were dropped, because the log's reader is too slow" in text
     assert b"line 0 of" in text
 
 

@@ -29,21 +29,21 @@ PING = 'agent = "fence_heuristics_ping"\noptions = { ping_targets = "10.77.1.254
 def test_a_ping_is_of_use_before_the_switch_that_it_holds_back(tmp_path: Path) -> None:
     assert told(tmp_path, PING) == []
     (behind,) = told(tmp_path, behind=PING)
-    assert "and holds nobody back: put it before the others of its level" in behind
+    assert "it has no effect. Put it before the others" in behind
     (alone,) = told(tmp_path, f"level = 2\n{PING}")
     assert alone.startswith("more0.agent: warning: fence_heuristics_ping proves nothing about node b")
-    assert alone.endswith("this level never fences it; add a device that switches it")
+    assert alone.endswith("This level can never fence the node. Add a power switch")
 
 
 @pytest.mark.parametrize(
     ("keys", "said"),
     [
-        ('agent = "fence_dummy"', "more0.agent: warning: fence_dummy turns nothing off and says that it did"),
+        ('agent = "fence_dummy"', "more0.agent: warning: fence_dummy turns nothing off, but reports success"),
         (
             'agent = "fence_virsh"\noptions = { ip = "10.77.9.5", missing_as_off = true }',
-            "more0.options.missing_as_off: warning: a machine that the device does not know reads off",
+            "more0.options.missing_as_off: warning: with this option, the agent reports an unknown",
         ),
-        ('agent = "fence_brocade"', "b stays shut out until somebody lets it in (unfence = true: b itself)"),
+        ('agent = "fence_brocade"', "b stays shut out until you let it in (with unfence = true, it does that itself)"),
     ],
 )
 def test_what_proves_less_than_it_says_is_told_of(tmp_path: Path, keys: str, said: str) -> None:

@@ -37,14 +37,14 @@ def test_the_example_gives_no_warning(tmp_path: Path) -> None:
         ('initdead = "10s"', 'initdead = "1s"', "timing.initdead: warning: initdead 1s is under twice the deadtime"),
         ('lease = "3s"', 'lease = "1700ms"', "timing.lease: warning: lease 1.7s is under twice the deadtime"),
         ('tie_breaker = "a"', "", "arbiter.tie_breaker: warning: no tie-breaker"),
-        (ARBITER, 'address = "10.77.2.1"', "arbiter.address: warning: 10.77.2.1 is node a: when that is lost, so"),
-        (ARBITER, 'address = "127.0.0.1"', "arbiter.address: warning: 127.0.0.1 is another machine on each node"),
+        (ARBITER, 'address = "10.77.2.1"', "arbiter.address: warning: 10.77.2.1 is node a. If that node fails"),
+        (ARBITER, 'address = "127.0.0.1"', "arbiter.address: warning: 127.0.0.1 is a loopback address"),
         (ARBITER, 'address = "10.77.1.100"', "arbiter.address: warning: 10.77.1.100 is the address of group web"),
         (ARBITER, 'addresses = ["10.77.9.10", "10.77.1.2"]', "arbiter.addresses: warning: 10.77.1.2 is node b"),
         (
             'ip = "10.77.9.21"',
             'ip = "10.77.1.21"',
-            "fence.bmc-a.options: warning: the fence device on the node's own link",
+            "fence.bmc-a.options: warning: the fence device 10.77.",
         ),
         ('nodes = ["a", "b"]', 'nodes = ["a"]', "group.web.nodes: warning: only node a may run group web"),
         (
@@ -76,7 +76,7 @@ def test_ssh_is_weaker_and_watches_every_address(tmp_path: Path) -> None:
     found = warned(tmp_path, with_device(keys))
     assert len(found) == 2
     assert found[0].startswith("fence.more.agent: warning: fence_hamgr_ssh is weaker than a power switch")
-    assert found[1].startswith("fence.more.options.proof_addresses: warning: 10.77.2.2 of link ha is not among them")
+    assert found[1].startswith("fence.more.options.proof_addresses: warning: 10.77.2.2 of link ha is not in the list")
     assert len(warned(tmp_path, with_device(keys.replace("PROOF", "10.77.2.2:22")))) == 1
 
 
@@ -84,7 +84,7 @@ def test_a_pill_needs_a_node_that_dies_of_it(tmp_path: Path) -> None:
     text = with_device('agent = "fence_hamgr_disk"\noptions = { device = "/dev/sdb1", cluster = "office" }')
     weaker, nothing = warned(tmp_path, text)
     assert weaker.startswith("fence.more.agent: warning: fence_hamgr_disk is weaker than a power switch")
-    assert "node b would do nothing for a poison pill" in nothing
+    assert "node b would ignore a poison pill" in nothing
     link = '[link.array]\nkind = "disk"\ndevice = "/dev/sdb1"\nreset = "/proc/sysrq-trigger"\n'
     assert warned(tmp_path, text.replace("[fence.more]", f"{link}[fence.more]")) == [weaker]
 
@@ -115,7 +115,7 @@ def test_a_reboot_by_an_agent_that_switches_nothing_on_is_told_of(tmp_path: Path
 def test_a_human_alone_is_told_of(tmp_path: Path) -> None:
     text = without(EXAMPLE, "fence.bmc-b") + '\n[fence.human]\nnode = "b"\nagent = "fence_hamgr_manual"\n'
     (found,) = warned(tmp_path, text)
-    assert found.startswith("fence.human.agent: warning: only a human fences node b")
+    assert found.startswith("fence.human.agent: warning: node b has only manual fencing")
 
 
 def test_one_link_only(tmp_path: Path) -> None:
@@ -138,15 +138,15 @@ def test_no_fence_device(tmp_path: Path) -> None:
 def test_votes_that_leave_no_quorum_or_need_nobody_else(tmp_path: Path) -> None:
     heavy = EXAMPLE.replace("[node.b]\n", "[node.b]\nvotes = 3\n")
     (warning,) = warned(tmp_path, heavy)
-    assert warning.startswith("node.b.votes: warning: 3 of 5 votes are a quorum alone: without b the others run")
+    assert warning.startswith("node.b.votes: warning: node b has 3 of 5 votes, which is a quorum. Without it")
     (warning,) = warned(tmp_path, without(heavy, "arbiter"))
-    assert "3 of 4 votes are a quorum alone" in warning
+    assert "3 of 4 votes, which is a quorum" in warning
 
 
 def test_an_arbiter_for_an_odd_number_of_votes_is_more_to_lose(tmp_path: Path) -> None:
     (warning,) = warned(tmp_path, EXAMPLE.replace("[node.b]\n", "[node.b]\nvotes = 2\n"))
-    assert warning.startswith("arbiter: warning: no split cuts 3 votes of nodes into halves")
-    assert "needs 3 of 4 also while it is away, where 2 of 3 would do" in warning
+    assert warning.startswith("arbiter: warning: the nodes have 3 votes, so they can't tie")
+    assert "from 2 of 3 votes to 3 of 4, even while it is unreachable" in warning
 
 
 def test_many_votes_of_the_arbiter_are_missed_while_it_is_away(tmp_path: Path) -> None:
@@ -157,16 +157,16 @@ def test_many_votes_of_the_arbiter_are_missed_while_it_is_away(tmp_path: Path) -
 
 
 def test_no_arbiter_with_two_nodes(tmp_path: Path) -> None:
-    assert "whoever fences first wins" in warned(tmp_path, without(EXAMPLE, "arbiter"))[0]
+    assert "the node that fences first wins" in warned(tmp_path, without(EXAMPLE, "arbiter"))[0]
 
 
 def test_two_nodes_whose_devices_are_slower_than_the_delay_shoot_each_other(tmp_path: Path) -> None:
     two = without(EXAMPLE, "arbiter")
-    key, delay = "fence.bmc-b: warning: an off takes at least", '[cluster]\nfence_delay = "DELAY"'
+    key, delay = "fence.bmc-b: warning: this device needs at least", '[cluster]\nfence_delay = "DELAY"'
     slow = two.replace('ip = "10.77.9.22"', 'ip = "10.77.9.22", power_wait = 2.5')
     assert not [text for text in warned(tmp_path, two) if text.startswith(key)]
     (text,) = [text for text in warned(tmp_path, slow) if text.startswith(key)]
-    assert text.startswith(f"{key} 2.5s, and b waits 2s before it shoots: when the nodes lose each other")
+    assert text.startswith(f"{key} 2.5s, but b waits only 2s before it fences. If the nodes lose contact")
     patient = slow.replace("[cluster]", delay.replace("DELAY", "3s"))
     assert not [text for text in warned(tmp_path, patient) if text.startswith(key)]
 
@@ -175,17 +175,21 @@ def test_the_proof_of_ssh_takes_longer_than_the_delay(tmp_path: Path) -> None:
     keys = 'agent = "fence_hamgr_ssh"\noptions = { ip = "10.77.1.2", proof_addresses = "10.77.2.2" }'
     two = with_device(keys).split("[arbiter]")
     text = two[0] + two[1][two[1].index("\n[") :]
-    assert [line for line in warned(tmp_path, text) if line.startswith("fence.more: warning: an off takes at least 4s")]
+    assert [
+        line for line in warned(tmp_path, text) if line.startswith("fence.more: warning: this device needs at least 4s")
+    ]
 
 
 def test_a_delay_that_holds_nobody_back_is_said(tmp_path: Path) -> None:
     text = EXAMPLE.replace("[cluster]", '[cluster]\nfence_delay = "5s"')
     (line,) = warned(tmp_path, text)
-    assert line.startswith("cluster.fence_delay: warning: has no effect: only one side of this cluster")
+    assert line.startswith("cluster.fence_delay: warning: has no effect, because only one side of this cluster")
 
 
 def test_two_nodes_that_shoot_at_once_are_said(tmp_path: Path) -> None:
     text = without(EXAMPLE, "arbiter").replace("[cluster]", '[cluster]\nfence_delay = "0s"')
-    assert [line for line in warned(tmp_path, text) if line.startswith("cluster.fence_delay: warning: nobody waits")]
+    assert [
+        line for line in warned(tmp_path, text) if line.startswith("cluster.fence_delay: warning: neither node waits")
+    ]
     apart = text.replace('node = "a"\nagent', 'node = "a"\ndelay = "3s"\nagent')
-    assert not [line for line in warned(tmp_path, apart) if "nobody waits" in line]
+    assert not [line for line in warned(tmp_path, apart) if "neither node waits" in line]

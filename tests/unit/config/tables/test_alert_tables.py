@@ -136,7 +136,8 @@ EVENTS = 'an array of event names as `hamgr watch` shows them, or "all" and "def
         ),
         (
             'webhook = "https://me:pw@x"',
-            "alert.ops.webhook: found a user or a password in it, allowed a URL without: use token_file or headers",
+            "alert.ops.webhook: found a user or a password in it, allowed a URL without them"
+            " (use token_file or headers)",
         ),
         (
             'webhook = "http://x"\nheaders = { "a b" = "c" }',

@@ -56,7 +56,7 @@ def test_groups_are_placed_as_the_cluster_says_unless_they_say_otherwise(tmp_pat
     [
         (
             "needs = { memroy = 4 }",
-            'group.web.needs.memroy: found "memroy", of which no node has any, allowed "cpu" or "memory"'
+            'group.web.needs.memroy: found "memroy", which is in no node\'s capacity, allowed "cpu" or "memory"'
             ' (did you mean "memory"?)',
         ),
         (

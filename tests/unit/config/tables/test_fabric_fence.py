@@ -41,7 +41,7 @@ def test_what_waits_long_enough_is_warned_of_alone(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "cluster", "problem"),
     [
-        ("unfence = true\n", "", "", "fence.disk-b.unfence: found false, allowed true: b registers its key by it"),
+        ("unfence = true\n", "", "", "fence.disk-b.unfence: found false, allowed true, so that b registers its key"),
         ('proof_time = "6"', 'proof_time = "5.9"', "", "fence.disk-b.options.proof_time: found 5.9, allowed 6 or more"),
         (', proof_time = "6"', "", "", "fence.disk-b.options.proof_time: found 0, allowed 6 or more"),
         ('"6"', '"18"', "", "fence.disk-b.timeout: found 20s, allowed 23s or more"),
@@ -67,10 +67,12 @@ def test_beside_a_power_switch_nothing_has_to_be_waited_for(tmp_path: Path) -> N
 def test_debians_agent_is_warned_of_too(tmp_path: Path) -> None:
     (found,) = loaded(tmp_path, SCSI.replace("fence_hamgr_scsi", "fence_scsi"))
     assert "fence_scsi is weaker than a power switch" in found
-    assert "its addresses and services end only when b sees that, or by its guard" in found
+    assert "Its addresses and services stop only when b notices that, or when its guard stops them" in found
 
 
 def test_a_check_without_unfence_is_a_mistake(tmp_path: Path) -> None:
     device = SCSI.replace("fence_hamgr_scsi", "fence_apc").replace("unfence = true", 'unfence_check = "2s"')
-    with pytest.raises(ConfigError, match=r"fence.disk-b.unfence_check: found \"2s\", allowed nothing without unfence"):
+    with pytest.raises(
+        ConfigError, match=r"fence.disk-b.unfence_check: found \"2s\", allowed this key only with unfence"
+    ):
         loaded(tmp_path, device)

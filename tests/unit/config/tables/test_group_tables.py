@@ -70,14 +70,14 @@ def test_together_and_apart_at_once(tmp_path: Path) -> None:
 def test_a_circle(tmp_path: Path) -> None:
     text = group("web", 'after = ["db"]') + group("db", 'together_with = ["web"]')
     assert mistakes(tmp_path, text) == [
-        "group: found a circle: web and db look at each other (together_with, apart_from, after),"
-        " allowed groups of which one comes first"
+        "group: found a circle: web and db depend on each other (together_with, apart_from, after),"
+        " allowed dependencies without a circle"
     ]
 
 
 def test_a_group_is_not_named_like_a_word_of_takeover(tmp_path: Path) -> None:
     (sentence,) = mistakes(tmp_path, group("local"))
-    assert sentence.startswith('group.local: found "local", allowed a name that is no word of `hamgr takeover`')
+    assert sentence.startswith('group.local: found "local", allowed any name except "all" or "local"')
 
 
 def test_a_window_for_the_failback(tmp_path: Path) -> None:
@@ -88,12 +88,12 @@ def test_a_window_for_the_failback(tmp_path: Path) -> None:
 @pytest.mark.parametrize("text", ['"22-5"', '"24:00-05:00"', '"22:00"', '"22:00-22:00"', "7"])
 def test_a_mistaken_window(tmp_path: Path, text: str) -> None:
     (sentence,) = mistakes(tmp_path, group("web", f"failback_window = {text}"))
-    assert sentence.endswith('allowed a time of day from and to, such as "22:00-05:30"')
+    assert sentence.endswith('allowed a start and an end time, such as "22:00-05:30"')
 
 
 def test_a_window_without_a_failback(tmp_path: Path) -> None:
     (sentence,) = mistakes(tmp_path, group("web", 'auto_failback = false\nfailback_window = "22:00-05:30"'))
-    assert sentence.endswith("allowed none with auto_failback = false")
+    assert sentence.endswith("allowed this key only with auto_failback = true")
 
 
 def test_migration_threshold_is_one_more_than_restarts(tmp_path: Path) -> None:

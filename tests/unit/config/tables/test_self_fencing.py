@@ -53,11 +53,15 @@ def test_what_can_only_be_written_to_may_have_any_time_out(tmp_path: Path) -> No
     [
         ('watchdog = "/dev/watchdog"\n', "", 'watchdog_timeout: found nothing, allowed a duration, such as "10s"'),
         ('watchdog = "dog"\nwatchdog_timeout = "10s"\n', "", 'watchdog: found "dog", allowed an absolute path'),
-        ('watchdog_timeout = "10s"\n', "", 'watchdog_timeout: found "10s", allowed nothing without node.a.watchdog'),
+        ('watchdog_timeout = "10s"\n', "", 'watchdog_timeout: found "10s", allowed this key only with node.a.watchdog'),
         (DOG.replace("10s", "500ms"), "", 'watchdog_timeout: found "500ms", allowed a duration from 1s up'),
         (DOG.replace("10s", "1500ms"), "", 'watchdog_timeout: found "1500ms", allowed whole seconds'),
         (f"{DOG}watchdog_pretimeout = 10\n", "", "watchdog_pretimeout: found 10, allowed whole seconds under 10s"),
-        (DOG, 'on_quorum_loss = "freeze"\n', 'watchdog: found "/dev/watchdog", allowed nothing with on_quorum_loss'),
+        (
+            DOG,
+            'on_quorum_loss = "freeze"\n',
+            'watchdog: found "/dev/watchdog", allowed no watchdog with on_quorum_loss',
+        ),
     ],
 )
 def test_each_mistake_has_its_sentence(tmp_path: Path, node: str, cluster: str, sentence: str) -> None:

@@ -50,7 +50,7 @@ def warned(tmp_path: Path, text: str) -> list[str]:
 
 def test_a_site_that_is_lost_with_its_devices_needs_watchdogs(tmp_path: Path) -> None:
     (north, south) = warned(tmp_path, nodes() + ARBITER + SITES)
-    assert north.startswith("when site north is lost with its devices, nothing confirms that n1 and n2 are off")
+    assert north.startswith("if site north is lost with its devices, hamgr can't fence n1 and n2")
     assert "s1 and s2" in south
     assert warned(tmp_path, nodes(WATCHDOG) + ARBITER + SITES) == []
 
@@ -65,8 +65,8 @@ def test_or_devices_that_stand_elsewhere_one_level_of_which_is_enough(tmp_path: 
 
 def test_without_an_arbiter_elsewhere_no_site_goes_on_alone(tmp_path: Path) -> None:
     found = warned(tmp_path, nodes(WATCHDOG) + SITES)
-    assert "without site north 2 of 4 votes are left, and 3 are a quorum: the others run nothing" in found[0]
-    assert "add [arbiter] on a third site" in found[0]
+    assert "if site north is lost, 2 of 4 votes are left. A quorum needs 3, so the other sites run nothing" in found[0]
+    assert "Add [arbiter] on a third site" in found[0]
     assert len(found) == 2
 
 
@@ -75,7 +75,7 @@ def test_a_group_with_all_its_nodes_in_one_site_is_lost_with_it(tmp_path: Path) 
     file = tmp_path / "hamgr.toml"
     file.write_text(text + nodes(WATCHDOG) + ARBITER + SITES)
     assert [str(warning).partition("warning: ")[2] for warning in warnings(load(file)) if "site" in str(warning)] == [
-        "all nodes of group web are in site north: it is lost with it"
+        "all nodes of group web are in site north. If that site is lost, the group stays down"
     ]
 
 

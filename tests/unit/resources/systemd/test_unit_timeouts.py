@@ -96,11 +96,11 @@ class TestOfAMachineWithSystemd:
 
     def test_check_tells_of_a_stop_timeout_that_is_too_short(self) -> None:
         text = warned("slow", 'stop_timeout = "30s"')["group.g.resource.systemd.stop_timeout"]
-        assert text.startswith("30s, and systemd may need 630s by its own settings here")
+        assert text.startswith("the limit is 30s, but the settings of systemd allow it 630s")
         assert "group.g.resource.systemd.stop_timeout" not in warned("slow")
 
     def test_check_tells_of_a_group_that_hamgrds_own_end_does_not_wait_for(self) -> None:
-        assert "systemd kills a hamgrd that ends after 5min" in warned("slow")["group.g"]
+        assert "systemd kills a stopping hamgrd after 5min" in warned("slow")["group.g"]
         assert "group.g" not in warned("plain")
 
     def test_check_tells_of_a_unit_without_a_time_out(self) -> None:
