@@ -81,20 +81,20 @@ def test_the_example_is_good_and_complete() -> None:
             'group.web.nodes: found "x", allowed "a" or "b"',
         ),
         (
-            "10.77.2.2",
-            "10.77.2.1",
-            'node.b.address.ha: found "10.77.2.1", which node a has, allowed an address that no other node has',
+            "10.0.1.2",
+            "10.0.1.1",
+            'node.b.address.ha: found "10.0.1.1", which node a has, allowed an address that no other node has',
         ),
         (
-            "10.77.1.100/24",
-            "10.77.1.1/24",
-            'group.web.resource.vip.address: found "10.77.1.1/24", which node a has, '
+            "10.0.0.100/24",
+            "10.0.0.1/24",
+            'group.web.resource.vip.address: found "10.0.0.1/24", which node a has, '
             "allowed an address that nobody else has",
         ),
         (
-            "10.77.1.100/24",
-            "10.77.2.2",
-            'group.web.resource.vip.address: found "10.77.2.2", which node b has, '
+            "10.0.0.100/24",
+            "10.0.1.2",
+            'group.web.resource.vip.address: found "10.0.1.2", which node b has, '
             "allowed an address that nobody else has",
         ),
     ],
@@ -207,7 +207,7 @@ def test_an_arbiter_may_have_several_addresses(tmp_path: Path) -> None:
     text = EXAMPLE.read_text()
     file = tmp_path / "hamgr.toml"
     several = 'addresses = ["10.0.9.10", "[fd00::10]:5411"]'
-    file.write_text(text.replace('address = "10.77.9.10"', several))
+    file.write_text(text.replace('address = "10.0.9.10"', several))
     arbiter = load(file).arbiter
     assert arbiter is not None
     assert arbiter.places == (("10.0.9.10", 5410), ("fd00::10", 5411))
@@ -228,11 +228,11 @@ def test_an_arbiter_may_have_several_addresses(tmp_path: Path) -> None:
             "arbiter.port: found 2, allowed a port in the address or as key, not both",
         ),
     ):
-        assert changed(tmp_path, ('address = "10.77.9.10"', wrong)) == [sentence]
+        assert changed(tmp_path, ('address = "10.0.9.10"', wrong)) == [sentence]
 
 
 def test_the_arbiter_is_a_host_or_a_disk(tmp_path: Path) -> None:
-    host = 'address = "10.77.9.10"'
+    host = 'address = "10.0.9.10"'
     file = tmp_path / "hamgr.toml"
     file.write_text(EXAMPLE.read_text().replace(host, 'disk = "/dev/sdb1"'))
     config = load(file)
@@ -249,8 +249,8 @@ def test_the_arbiter_is_a_host_or_a_disk(tmp_path: Path) -> None:
     ("instead", "sentence"),
     [
         (
-            'address = "10.77.9.10"\ndisk = "/dev/sdb1"',
-            'arbiter.address: found "10.77.9.10", allowed a host (address, port) or a disk, not both',
+            'address = "10.0.9.10"\ndisk = "/dev/sdb1"',
+            'arbiter.address: found "10.0.9.10", allowed a host (address, port) or a disk, not both',
         ),
         (
             'disk = "sdb1"',
@@ -265,7 +265,7 @@ def test_the_arbiter_is_a_host_or_a_disk(tmp_path: Path) -> None:
     ],
 )
 def test_an_arbiter_that_is_neither_has_its_sentence(tmp_path: Path, instead: str, sentence: str) -> None:
-    assert changed(tmp_path, ('address = "10.77.9.10"', instead)) == [sentence]
+    assert changed(tmp_path, ('address = "10.0.9.10"', instead)) == [sentence]
 
 
 def test_two_nodes_without_arbiter_imply_two_node_and_warn(tmp_path: Path) -> None:

@@ -23,7 +23,7 @@ def told(tmp_path: Path, *devices: str, cluster: str = "", behind: str = "") -> 
     return [str(warning).removeprefix(f"{path}: fence.") for warning in warnings(load(path))]
 
 
-PING = 'agent = "fence_heuristics_ping"\noptions = { ping_targets = "10.77.1.254" }'
+PING = 'agent = "fence_heuristics_ping"\noptions = { ping_targets = "10.0.0.254" }'
 
 
 def test_a_ping_is_of_use_before_the_switch_that_it_holds_back(tmp_path: Path) -> None:
@@ -40,7 +40,7 @@ def test_a_ping_is_of_use_before_the_switch_that_it_holds_back(tmp_path: Path) -
     [
         ('agent = "fence_dummy"', "more0.agent: warning: fence_dummy turns nothing off, but reports success"),
         (
-            'agent = "fence_virsh"\noptions = { ip = "10.77.9.5", missing_as_off = true }',
+            'agent = "fence_virsh"\noptions = { ip = "10.0.9.5", missing_as_off = true }',
             "more0.options.missing_as_off: warning: with this option, the agent reports an unknown",
         ),
         ('agent = "fence_brocade"', "b stays shut out until you let it in (with unfence = true, it does that itself)"),

@@ -11,7 +11,7 @@ from hamgr.config.toml import load
 
 EXAMPLE = (Path(__file__).parents[4] / "docs" / "example.toml").read_text()
 
-ARBITER = 'address = "10.77.9.10"'
+ARBITER = 'address = "10.0.9.10"'
 
 
 def warned(tmp_path: Path, text: str) -> list[str]:
@@ -37,14 +37,14 @@ def test_the_example_gives_no_warning(tmp_path: Path) -> None:
         ('initdead = "10s"', 'initdead = "1s"', "timing.initdead: warning: initdead 1s is under twice the deadtime"),
         ('lease = "3s"', 'lease = "1700ms"', "timing.lease: warning: lease 1.7s is under twice the deadtime"),
         ('tie_breaker = "a"', "", "arbiter.tie_breaker: warning: no tie-breaker"),
-        (ARBITER, 'address = "10.77.2.1"', "arbiter.address: warning: 10.77.2.1 is node a. If that node fails"),
+        (ARBITER, 'address = "10.0.1.1"', "arbiter.address: warning: 10.0.1.1 is node a. If that node fails"),
         (ARBITER, 'address = "127.0.0.1"', "arbiter.address: warning: 127.0.0.1 is a loopback address"),
-        (ARBITER, 'address = "10.77.1.100"', "arbiter.address: warning: 10.77.1.100 is the address of group web"),
-        (ARBITER, 'addresses = ["10.77.9.10", "10.77.1.2"]', "arbiter.addresses: warning: 10.77.1.2 is node b"),
+        (ARBITER, 'address = "10.0.0.100"', "arbiter.address: warning: 10.0.0.100 is the address of group web"),
+        (ARBITER, 'addresses = ["10.0.9.10", "10.0.0.2"]', "arbiter.addresses: warning: 10.0.0.2 is node b"),
         (
-            'ip = "10.77.9.21"',
-            'ip = "10.77.1.21"',
-            "fence.bmc-a.options: warning: the fence device 10.77.",
+            'ip = "10.0.9.21"',
+            'ip = "10.0.0.21"',
+            "fence.bmc-a.options: warning: the fence device 10.0.0.21 and link lan of node a are in one network",
         ),
         ('nodes = ["a", "b"]', 'nodes = ["a"]', "group.web.nodes: warning: only node a may run group web"),
         (
@@ -52,7 +52,7 @@ def test_the_example_gives_no_warning(tmp_path: Path) -> None:
             'node = "b"\nagent = "fence_hamgr_null"',
             "fence.bmc-b.agent: warning: fence_hamgr_null turns nothing off",
         ),
-        ('ha = "10.77.2.1"', 'ha = "10.77.1.91"', ""),
+        ('ha = "10.0.1.1"', 'ha = "10.0.0.91"', ""),
     ],
 )
 def test_what_will_hurt_is_said(tmp_path: Path, old: str, new: str, warning: str) -> None:
@@ -72,12 +72,12 @@ def with_device(keys: str) -> str:
 
 
 def test_ssh_is_weaker_and_watches_every_address(tmp_path: Path) -> None:
-    keys = 'agent = "fence_hamgr_ssh"\noptions = { ip = "10.77.1.2", proof_addresses = "PROOF" }'
+    keys = 'agent = "fence_hamgr_ssh"\noptions = { ip = "10.0.0.2", proof_addresses = "PROOF" }'
     found = warned(tmp_path, with_device(keys))
     assert len(found) == 2
     assert found[0].startswith("fence.more.agent: warning: fence_hamgr_ssh is weaker than a power switch")
-    assert found[1].startswith("fence.more.options.proof_addresses: warning: 10.77.2.2 of link ha is not in the list")
-    assert len(warned(tmp_path, with_device(keys.replace("PROOF", "10.77.2.2:22")))) == 1
+    assert found[1].startswith("fence.more.options.proof_addresses: warning: 10.0.1.2 of link ha is not in the list")
+    assert len(warned(tmp_path, with_device(keys.replace("PROOF", "10.0.1.2:22")))) == 1
 
 
 def test_a_pill_needs_a_node_that_dies_of_it(tmp_path: Path) -> None:
@@ -119,12 +119,12 @@ def test_a_human_alone_is_told_of(tmp_path: Path) -> None:
 
 
 def test_one_link_only(tmp_path: Path) -> None:
-    text = without(EXAMPLE, "link.lan").replace('lan = "10.77.1.1", ', "").replace('lan = "10.77.1.2", ', "")
+    text = without(EXAMPLE, "link.lan").replace('lan = "10.0.0.1", ', "").replace('lan = "10.0.0.2", ', "")
     assert any(text.startswith("link: warning: only one link (ha)") for text in warned(tmp_path, text))
 
 
 def test_all_links_in_one_network(tmp_path: Path) -> None:
-    text = EXAMPLE.replace("10.77.2.1", "10.77.1.91").replace("10.77.2.2", "10.77.1.92")
+    text = EXAMPLE.replace("10.0.1.1", "10.0.0.91").replace("10.0.1.2", "10.0.0.92")
     assert any("all links are in the same subnet" in warning for warning in warned(tmp_path, text))
 
 
@@ -163,7 +163,7 @@ def test_no_arbiter_with_two_nodes(tmp_path: Path) -> None:
 def test_two_nodes_whose_devices_are_slower_than_the_delay_shoot_each_other(tmp_path: Path) -> None:
     two = without(EXAMPLE, "arbiter")
     key, delay = "fence.bmc-b: warning: this device needs at least", '[cluster]\nfence_delay = "DELAY"'
-    slow = two.replace('ip = "10.77.9.22"', 'ip = "10.77.9.22", power_wait = 2.5')
+    slow = two.replace('ip = "10.0.9.22"', 'ip = "10.0.9.22", power_wait = 2.5')
     assert not [text for text in warned(tmp_path, two) if text.startswith(key)]
     (text,) = [text for text in warned(tmp_path, slow) if text.startswith(key)]
     assert text.startswith(f"{key} 2.5s, but b waits only 2s before it fences. If the nodes lose contact")
@@ -172,7 +172,7 @@ def test_two_nodes_whose_devices_are_slower_than_the_delay_shoot_each_other(tmp_
 
 
 def test_the_proof_of_ssh_takes_longer_than_the_delay(tmp_path: Path) -> None:
-    keys = 'agent = "fence_hamgr_ssh"\noptions = { ip = "10.77.1.2", proof_addresses = "10.77.2.2" }'
+    keys = 'agent = "fence_hamgr_ssh"\noptions = { ip = "10.0.0.2", proof_addresses = "10.0.1.2" }'
     two = with_device(keys).split("[arbiter]")
     text = two[0] + two[1][two[1].index("\n[") :]
     assert [
