@@ -104,6 +104,10 @@ def _wrong(status: Status) -> Iterator[str]:
         yield f"no other node could run {first_few(alone, MOST_NAMED, 'more groups')}"
     if status.arbiter.configured and not status.arbiter.connected:
         yield "the arbiter does not answer"
+    elif status.arbiter.configured and not status.arbiter.voter:
+        yield "the arbiter does not vote yet"
+    if status.role == "learning":
+        yield f"node {status.node} does not vote yet"
     if status.guard is not None and not status.guard.pid:
         yield f"nothing guards what {status.node} runs"
     yield from _wrong_with_fencing(status)

@@ -79,6 +79,12 @@ def unready(config: Config, node: str, speaks: int) -> dict[str, str]:
     return {key: "; ".join(dict.fromkeys(texts)) for key, texts in found.items() if not key.startswith(disabled)}
 
 
+def missing_files(config: Config, node: str) -> dict[str, str]:
+    """The part of `unready` that runs no program and loads no library."""
+    found = {one.key: one.text for one in local_warnings(config, node) if not one.key.startswith(SEEN_BY_HAMGRD)}
+    return found | {problem.key: _said(problem) for problem in _password_files(config, node)}
+
+
 def _said(problem: Problem) -> str:
     return f"found {problem.found}, allowed {problem.allowed}"
 

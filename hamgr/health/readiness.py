@@ -15,6 +15,7 @@ import pickle
 import sys
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 
 from hamgr.config.model import Config
@@ -23,6 +24,7 @@ from hamgr.core.messages import FenceNews, Packet
 from hamgr.core.node import Node
 from hamgr.core.status import FenceDeviceStatus, Status
 from hamgr.fencing.process import AgentNotRun, run_process
+from hamgr.health.node_check import missing_files
 from hamgr.links.codec import Codec
 from hamgr.links.transport import Transport
 from hamgr.machine.words import HEARD
@@ -33,7 +35,12 @@ log = logging.getLogger(__name__)
 LOOK = 10.0
 """Seconds between two trials of the state directory; after each the other nodes are told what is new."""
 
+EARLY_LOOK = 0.5
+"""Seconds between two looks for nodes to tell, until the first LOOK: they are only just being heard."""
+
 FIRST_EXAMINATION = 60.0
+"""Seconds after the start. A machine with a new state directory is examined at once."""
+
 EXAMINATION = 3600.0
 """Seconds between two examinations if cluster.fence_check_interval is 0: that spares the devices alone."""
 
@@ -95,6 +102,8 @@ class Readiness:
         self._sent_at = 0.0
         self._interval = max(PAUSE, config.fence_check_interval or EXAMINATION)
         self._due = clock() + min(FIRST_EXAMINATION, self._interval)
+        self._without_arbiter = 0
+        """Looks in a row at which this node did not reach the arbiter."""
         self._writing: asyncio.Future[str] | None = None
         """Done when the last trial of the disk is; a disk that hangs is given no more of them."""
         self._hung: asyncio.Future[object] | None = None
@@ -151,13 +160,42 @@ class Readiness:
         soon = min(EXAMINED_AGAIN, self._interval)
         self._due = self._clock() + (soon if found is None or self._faults else self._interval)
 
+    async def _glance(self) -> None:
+        """Finds missing passwords, certificates and programs. It costs too little to slow a start down."""
+        with suppress(RuntimeError):  # no thread can be started now; the examination finds the same
+            self._found({**self._faults, **await asyncio.to_thread(missing_files, self._config, self._name)})
+
+    def report(self) -> None:
+        """Tell the other nodes what is wrong here. Of two nodes, one that lacks the arbiter can't take over."""
+        spec = self._config.spec
+        lost = spec.arbiter and len(spec.names) == 2 and not self._node.arbitration.connected
+        self._without_arbiter = self._without_arbiter + 1 if lost else 0
+        self._send()
+
+    async def first_look(self) -> None:
+        """A node that has to learn its votes is a new machine, and may lack anything."""
+        is_new = not self._node.election.initialised
+        await self._glance()
+        if is_new:
+            await self.examine()
+
+    async def _tell_early(self, seconds: float) -> None:
+        for _ in range(round(seconds / EARLY_LOOK)):
+            await asyncio.sleep(EARLY_LOOK)
+            if self._faults:
+                self._send()
+
     async def _run(self) -> None:
+        pause = min(LOOK, self._interval)
+        async with asyncio.TaskGroup() as beside:
+            beside.create_task(self._tell_early(pause))
+            await self.first_look()
         while True:
-            await asyncio.sleep(min(LOOK, self._interval))
             await self.try_disk()
             if self._clock() >= self._due:
                 await self.examine()
-            self._send()
+            self.report()
+            await asyncio.sleep(pause)
 
     def _told(self) -> tuple[str, ...]:
         return tuple(f"{key}: {text}" for key, text in self._faults.items())
@@ -177,6 +215,8 @@ class Readiness:
         alone = list(self._node.without_reserve().items())
         devices = [f"fence device {one.name}: {one.detail}" for one in self._devices() if not one.good]
         told = [*self._told(), *devices]
+        if self._without_arbiter > 1:
+            told.append(f"{self._name} does not reach the arbiter: see `hamgr status` there")
         self._had_any |= bool(told or alone)
         if not self._had_any:
             return

@@ -7,13 +7,14 @@ import os
 import subprocess
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from hamgr.cli.render import is_well
 from hamgr.config.toml import load
 from hamgr.core.effects import Kind
 from hamgr.core.messages import FenceNews, Packet
@@ -43,14 +44,15 @@ address = {{ one = "127.0.0.2" }}
 kind = "lsb"
 script = "{dir}/script"
 """
+WITH_ARBITER = CONFIG + '[arbiter]\naddress = "127.0.0.9"\nidentity = "{dir}/identity"\n'
 
 
 class Side:
     """Node a or b, as far as its readiness sees it. posted: what its core was told."""
 
-    def __init__(self, name: str, directory: Path, writer: Writer) -> None:
+    def __init__(self, name: str, directory: Path, writer: Writer, text: str = CONFIG) -> None:
         path = directory / "hamgr.toml"
-        path.write_text(CONFIG.format(dir=directory))
+        path.write_text(text.format(dir=directory))
         self.name, self.told, self.sent = name, list[tuple[Kind, str]](), list[FenceNews]()
         peers = {other: SimpleNamespace(name=other, heard=True, incarnation=1) for other in "ab" if other != name}
         self.alone: dict[str, str] = {}
@@ -92,12 +94,12 @@ def machine(tmp_path: Path) -> Path:
 
 
 @asynccontextmanager
-async def sides(machine: Path, state: Path) -> AsyncIterator[tuple[Side, Side]]:
+async def sides(machine: Path, state: Path, text: str = CONFIG) -> AsyncIterator[tuple[Side, Side]]:
     """The state directory is the one of node a."""
     store = StateStore(state, "t", "a")
     writer = Writer(store, asyncio.get_running_loop().call_soon_threadsafe)
     try:
-        yield Side("a", machine, writer), Side("b", machine, writer)
+        yield Side("a", machine, writer, text), Side("b", machine, writer, text)
     finally:
         writer.close()
         store.close()
@@ -121,6 +123,26 @@ async def test_what_is_wrong_stands_on_both_nodes_until_it_is_mended(machine: Pa
         b.hears(a)
         assert a.told[1:] == [(Kind.READY, "repaired on a: group.web.resource.lsb.script; a is ready to take over")]
         assert (a.unready("a"), b.unready("a")) == ((), ())
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+async def test_a_start_finds_missing_files_and_examines_a_new_machine(machine: Path, is_new: bool) -> None:
+    (machine / "script").unlink()
+    async with sides(machine, machine / "state", WITH_ARBITER) as (a, b):
+        a.node.election = SimpleNamespace(initialised=not is_new)
+        await a.readiness.first_look()
+        b.hears(a)
+        assert "arbiter.identity" in str(b.unready("a"))
+        assert ("lsb.script" in str(b.unready("a"))) == is_new
+
+
+async def test_one_of_two_nodes_tells_the_other_that_it_lacks_the_arbiter(machine: Path) -> None:
+    async with sides(machine, machine / "state", WITH_ARBITER) as (a, b):
+        for connected, told in ((False, False), (False, True), (True, False)):
+            a.node.arbitration = SimpleNamespace(connected=connected)
+            a.readiness.report()
+            b.hears(a)
+            assert ("does not reach the arbiter" in str(b.unready("a"))) == told
 
 
 async def test_a_follower_knows_from_the_coordinator_what_has_no_reserve(machine: Path) -> None:
@@ -174,3 +196,11 @@ async def test_a_disk_that_hangs_holds_up_nothing(machine: Path, monkeypatch: py
         monkeypatch.setattr(a.readiness, "_writer", hung)
         await a.readiness.try_disk()
         assert "a write has been hanging" in a.unready("a")[0]
+
+
+async def test_all_is_not_well_while_a_vote_is_missing(machine: Path) -> None:
+    async with sides(machine, machine / "state") as (a, _):
+        well = a.status()
+    assert is_well(well)
+    assert not is_well(replace(well, role="learning"))
+    assert not is_well(replace(well, arbiter=ArbiterStatus(True, True, 0.1, voter=False)))
