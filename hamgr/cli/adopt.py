@@ -22,8 +22,8 @@ def adopt(args: argparse.Namespace) -> int:
     if (unknown := known_node(config, node)) is not None:
         raise ConfigError((unknown,))
     warning = (
-        f"This machine will be {node} of cluster {config.spec.name}, with what is in {config.state_dir}.\n"
-        f"Check first: does no other machine run as {node}? The one that did must be off for good.\n"
+        f"This machine will be {node} of cluster {config.spec.name}, with the state in {config.state_dir}.\n"
+        f"Make sure that no other machine runs as {node}. The old machine must stay off.\n"
         f"{node} forgets its votes, which may be old, and learns from the other nodes before it votes again."
     )
     if not args.yes and not typed_name.confirms("hamgr adopt", warning, "node", node):

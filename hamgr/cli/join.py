@@ -18,7 +18,7 @@ from hamgr.config.problems import ConfigError
 from hamgr.config.toml import known_node
 from hamgr.links.identity import DEFAULT_IDENTITY, Identity, IdentityError, read_identity, write_identity
 from hamgr.links.stream import target
-from hamgr.links.token import TokenError, parse_token
+from hamgr.links.token import Token, TokenError, parse_token
 from hamgr.machine.files import write_private
 from hamgr.machine.text import read_input
 from hamgr.machine.words import utc_minute
@@ -27,7 +27,7 @@ from hamgr.machine.words import utc_minute
 def join(args: argparse.Namespace) -> int:
     if (args.token != "") + args.renew + args.show != 1:
         print(
-            "hamgr join: found wrong words, allowed TOKEN (or -, for standard input), --renew or --show",
+            "hamgr join: give exactly one of TOKEN (or - for standard input), --renew and --show",
             file=sys.stderr,
         )
         return USAGE
@@ -80,12 +80,25 @@ def _place(args: argparse.Namespace) -> _Place:
     return _Place(args.identity or named or DEFAULT_IDENTITY, loaded.node, config.spec.name, named is not None)
 
 
-def _join(args: argparse.Namespace, place: _Place) -> int:
+def fetch_identity(token: Token, node: str, path: Path, key: str = "") -> Identity:
+    """Writes it to `path`. key: PEM; "" for a new one. Raises NotReached, Refused, OSError."""
     from hamgr.arbiter_session import joining
 
+    path.parent.mkdir(parents=True, exist_ok=True)
+    # If the answer is lost, the same key gets it again, and another one doesn't.
+    waiting = path.with_name(f".{path.name}.key")
+    if not waiting.exists():
+        write_private(waiting, key or joining.fresh_key())
+    found = joining.join(token, node, waiting.read_text())
+    write_identity(path, found)
+    waiting.unlink()
+    return found
+
+
+def _join(args: argparse.Namespace, place: _Place) -> int:
     token = parse_token(read_input() if args.token == "-" else args.token)
     if place.cluster and token.cluster != place.cluster:
-        text = f"the token is for cluster {token.cluster}, and {config_path(args)} is of {place.cluster}"
+        text = f"the token is for cluster {token.cluster}, and {config_path(args)} is for {place.cluster}"
         print(f"hamgr join: {text}", file=sys.stderr)
         return FAILED
     if allowed := check_node_name(place.node):
@@ -95,14 +108,7 @@ def _join(args: argparse.Namespace, place: _Place) -> int:
     if args.write:
         # Before anything is done: can the configuration take it at all?
         _changed(args, [target(split_port(where)[0], DEFAULT_ARBITER_TLS_PORT) for where in token.joining], path)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    # If the answer is lost, the same key gets it again, and another one doesn't.
-    waiting = path.with_name(f".{path.name}.key")
-    if not waiting.exists():
-        write_private(waiting, joining.fresh_key())
-    found = joining.join(token, place.node, waiting.read_text())
-    write_identity(path, found)
-    waiting.unlink()
+    found = fetch_identity(token, place.node, path)
     wrote = _write(args, path, found) if args.write else ""
     if args.json:
         _print_json(path, found)
@@ -111,7 +117,7 @@ def _join(args: argparse.Namespace, place: _Place) -> int:
     if args.write:
         print(wrote)
     elif not place.has_arbiter:
-        print(f"\nput this into {config_path(args)} on every node (or say --write):\n\n{_table(path, found)}")
+        print(f"\nput this into {config_path(args)} on every node (or add --write):\n\n{_table(path, found)}")
     return DONE
 
 
@@ -147,7 +153,7 @@ def _write(args: argparse.Namespace, path: Path, identity: Identity) -> str:
     mode = file.stat().st_mode & 0o777
     write_private(file, new)
     os.chmod(file, mode)
-    return f"{file}: [arbiter] has its address and identity now; the same on every node, then (re)start hamgrd"
+    return f"{file}: [arbiter] has its address and identity now. Do the same on every node, then restart hamgrd"
 
 
 def _renew(args: argparse.Namespace, path: Path) -> int:
@@ -158,7 +164,7 @@ def _renew(args: argparse.Namespace, path: Path) -> int:
         if args.json:
             print(json.dumps({"renewed": False, "ends": answer.until}))
         else:
-            print(f"{path}: {_until(answer.until)}; nothing to renew yet (--force renews it all the same)")
+            print(f"{path}: {_until(answer.until)}; nothing to renew yet (--force renews it now)")
         return DONE
     write_identity(path, answer)
     if args.json:

@@ -67,7 +67,7 @@ def _say_what_is_next(args: argparse.Namespace, file: str) -> None:
         )
         return
     print(
-        f"{args.name} is added. Next steps:\n"
+        f"{args.name} is added. To set its machine up, run `hamgr setup --replace {args.name}` here. Or by hand:\n"
         f"  1. Copy {file}, the key file and all password files to {args.name}. Keep their modes.\n"
         f"  2. Run `hamgr check {file} --node {args.name}` there, and fix what it reports.\n"
         "  3. Start hamgrd there. Do not run `hamgr init`: the node learns from the others before it votes."

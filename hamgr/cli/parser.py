@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from hamgr import __version__
+from hamgr.cli.setup import options as setup_options
 from hamgr.machine import arguments
 
 _WHICH_NODE = "name of the node (default: this node)"
@@ -140,6 +141,8 @@ def _add_upkeep(command: _Commands) -> None:
 
 
 def _add_setup(command: _Commands) -> None:
+    text = "create a cluster by answering questions; add a node, or replace a dead one"
+    setup_options.add_arguments(command("setup", "cli.setup.command:setup", text, json=False))
     units = command("install-units", "cli.units:install_units", "write the systemd units for this installation")
     units.add_argument("--node", default="", help="start hamgrd with this node name (default: the host name)")
     units.add_argument("--directory", type=Path, metavar="DIR", help="write them here (default: /etc/systemd/system)")

@@ -36,6 +36,11 @@ def new_key_line(number: int, method: Method = Method.HMAC_SHA256) -> str:
     return f"{number} {method.value} {secrets.token_hex(KEY_BYTES)}\n"
 
 
+def new_key_file() -> bytes:
+    """The content of a key file with one new key."""
+    return (_HEADING + new_key_line(1)).encode("ascii")
+
+
 def write_key_file(path: Path, method: Method = Method.HMAC_SHA256) -> None:
     """Make a new key file with one new key, mode 0600. Raises FileExistsError and other OSErrors."""
     _write(path, new_key_line(1, method))

@@ -1,8 +1,8 @@
 """The README's cluster `office` on fresh machines, at the default paths, with times for a busy machine.
 
-    site = machines(nodes=3, shared_disk="64M")
-    start(site, merged(configuration("abc"), page.toml("A disk as a link")))
-    push(site, merged(site["a"].read(FILE), page.toml("Mail")))
+site = machines(nodes=3, shared_disk="64M")
+start(site, merged(configuration("abc"), page.toml("A disk as a link")))
+push(site, merged(site["a"].read(FILE), page.toml("Mail")))
 """
 
 from __future__ import annotations

@@ -120,7 +120,7 @@ def _try_all(args: argparse.Namespace, config: Config, node: str, socket: Path) 
         why = f"hamgrd does not use {config.path}, so the test ran only from this node"
     else:
         return _told(args, config, node, *_from_everywhere(config, socket))
-    trials = asyncio.run(_from_here(config, node, _hearing(config, status)))
+    trials = asyncio.run(from_here(config, node, _hearing(config, status)))
     return _told(args, config, node, trials, [why])
 
 
@@ -166,7 +166,7 @@ def _hearing(config: Config, status: Status | None) -> Mapping[str, Hearing]:
     return {name: hearing(status, name) if status else Hearing.UNKNOWN for name in config.spec.names}
 
 
-async def _from_here(config: Config, node: str, hearing: Mapping[str, Hearing]) -> list[Trial]:
+async def from_here(config: Config, node: str, hearing: Mapping[str, Hearing]) -> list[Trial]:
     from hamgr.fencing.runner import FenceRunner
     from hamgr.fencing.trial import try_device
 

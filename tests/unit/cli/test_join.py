@@ -117,7 +117,7 @@ def test_renew_tells_whether_it_did(config: Path, monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize("words", [(), (TOKEN, "--renew"), ("--renew", "--show")])
 def test_it_wants_one_thing_at_a_time(config: Path, words: tuple[str, ...], capsys: Capsys) -> None:
     assert run(config, *words) == 2
-    assert "allowed TOKEN" in capsys.readouterr().err
+    assert "exactly one of TOKEN" in capsys.readouterr().err
 
 
 def test_another_arbiter_takes_the_place_of_the_old_one() -> None:
