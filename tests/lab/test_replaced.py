@@ -54,7 +54,7 @@ def test_a_dead_machine_is_removed_the_rest_goes_on_and_a_new_one_comes_while_an
         addresses = [f"--address={link}={node_address('c', link)}" for link in ("lan", "ha")]
         added = hamgr(cluster, "b", "node", "add", "c", *addresses, "--fence=fence_hamgr_null")
         assert added.returncode == 0, added.stderr
-        assert "a: ok; it is fenced: it is brought there when it is back" in added.stdout
+        assert "a: ok; it is fenced: it gets the file when it is back" in added.stdout
         disk = cluster.layout.disk("c")  # of a new machine: nothing is on it but what is copied
         shutil.rmtree(disk / "state")
         (disk / "hamgr.toml").write_text(config_of(cluster, "b"))
