@@ -90,7 +90,7 @@ system:
 	need /lib/systemd/systemd systemd; need dbus-daemon dbus; \
 	need unshare util-linux; need mount mount; need sfdisk fdisk; need ping iputils-ping; need setpriv util-linux; \
 	need socat socat; need strace strace; need faketime faketime; need sshfs sshfs; need fusermount3 fuse3; need /usr/lib/openssh/sftp-server openssh-sftp-server; \
-	need ssh openssh-client; need fence_dummy fence-agents; need stonith cluster-glue; need xmllint libxml2-utils; \
+	need ssh openssh-client; need fence_dummy fence-agents; need stonith cluster-glue; need xmllint libxml2-utils; need openssl openssl; \
 	[ -d /run/systemd/system ] || { need sshd openssh-server; need etcd etcd-server; need etcdctl etcd-client; need stonith_admin pacemaker-cli-utils; need sbd sbd; }; \
 	[ -d /run/systemd/system ] || { need /etc/mysql/debian-start mariadb-server; need pg_createcluster postgresql; need redis-server redis-server; need cron cron; }; \
 	$(PYTHON) -c 'import ensurepip' 2>/dev/null || missing="$$missing python3-venv"; \
