@@ -58,6 +58,8 @@ class Plan:
     """When the level that is tried now, or was last, began."""
     told: bool = False
     """That it waits for a human was announced."""
+    last_try: bool = False
+    """The node was acknowledged as off while this level ran."""
 
     def begin(self, now: float, fence: int) -> None:
         """A level is tried now."""
@@ -185,6 +187,12 @@ class FencePlans:
         if plan is not None and plan.state is not PlanState.RUNNING:
             del self.plans[node]
 
+    def acknowledged(self, node: str) -> None:
+        """The node counts as off. A retry would switch it off when it boots after its repair."""
+        self.forget(node)
+        if node in self.plans:
+            self.plans[node].last_try = True
+
     def forget_automatic(self) -> None:
         """Nobody is fenced now but whom an operator wants to be."""
         for plan in list(self.plans.values()):
@@ -196,7 +204,7 @@ class FencePlans:
 
     def asked_for(self, now: float, plan: Plan, operator: str) -> None:
         """An operator wants it: he knows how often it was done."""
-        plan.by_operator = True
+        plan.by_operator, plan.last_try = True, False
         self.confirmed(now, plan, operator)
 
     def confirmed(self, now: float, plan: Plan, operator: str) -> None:
@@ -227,6 +235,9 @@ class FencePlans:
             plan.state = PlanState.CONFIRMED
             return plan
         plan.state = PlanState.RETRY
+        if plan.last_try:
+            self.forget(node)
+            return plan
         plan.level = (plan.level + 1) % max(1, self._spec.node(node).fence_levels)
         if plan.level == 0:
             plan.due = now + self._spec.fence_retry

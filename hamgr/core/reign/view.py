@@ -145,7 +145,7 @@ class View:
 
     def acknowledged(self, node: str) -> None:
         self.members.pop(node, None)
-        self._plans.forget(node)
+        self._plans.acknowledged(node)
         entry = self._draft.roster[node]
         incarnation = self._membership.peers[node].incarnation or entry.incarnation
         self._draft.enter(RosterEntry(node, incarnation, Standing.ACKNOWLEDGED))
