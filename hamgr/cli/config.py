@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING
 
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path, tell_answer
+from hamgr.config import toml_text
+from hamgr.config.problems import ConfigError
+from hamgr.machine.text import read_bytes
 from hamgr.machine.words import GONE
 from hamgr.v1 import admin_pb2 as pb
 
@@ -34,7 +37,7 @@ def config(args: argparse.Namespace) -> int:
         return _undo(args)
     file: Path = args.file or config_path(args)
     try:
-        text = file.read_bytes()
+        text = read_bytes(file, toml_text.MOST_BYTES)
     except OSError as error:
         print(f"hamgr config: {file}: {error.strerror}", file=sys.stderr)
         return USAGE
@@ -50,13 +53,13 @@ def _undo(args: argparse.Namespace) -> int:
     previous = previous_of(file)
     if not previous.exists():
         return tell_answer(args, pb.Answer(text=f"there is no push to undo: {previous} does not exist"), "config undo")
-    now, before = file.read_bytes(), previous.read_bytes()
+    now, before = (read_bytes(one, toml_text.MOST_BYTES) for one in (file, previous))
     if not is_running(args, now):
         text = f"{file} has changes that were not pushed. To go back anyway, run: hamgr config push {previous}"
         return tell_answer(args, pb.Answer(text=text), "config undo")
     if not args.json:
-        with contextlib.suppress(ValueError):  # the push says what is wrong with the text
-            print(changed_lines(now.decode(), before.decode(), str(file)))
+        with contextlib.suppress(ValueError, ConfigError):  # the push says what is wrong with the text
+            print(changed_lines(toml_text.text_of(now, file), toml_text.text_of(before, previous), str(file)))
     return push(args, before)
 
 

@@ -9,7 +9,9 @@ from collections.abc import Callable
 from hamgr.cli.changed_lines import changed_lines
 from hamgr.cli.config import is_running, push
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path
+from hamgr.config import toml_text
 from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
+from hamgr.config.problems import ConfigError
 
 
 def node(args: argparse.Namespace) -> int:
@@ -31,10 +33,11 @@ def push_edited(args: argparse.Namespace, edit: Callable[[str], str]) -> int:
     """Edit the text that hamgrd runs, show the change, and push it."""
     file = config_path(args)
     try:
-        old = file.read_bytes()
-        new = edit(old.decode())
-    except OSError as error:
-        print(f"hamgr node: {file}: {error.strerror}", file=sys.stderr)
+        old = toml_text.read(file)
+        text = toml_text.text_of(old, file)
+        new = edit(text)
+    except ConfigError as error:
+        print(f"hamgr node: {error}", file=sys.stderr)
         return USAGE
     except (EditError, ValueError) as error:
         print(f"hamgr node: {file}: {error}", file=sys.stderr)
@@ -44,7 +47,7 @@ def push_edited(args: argparse.Namespace, edit: Callable[[str], str]) -> int:
         print(f"hamgr node: refused: {file} {why}", file=sys.stderr)
         return FAILED
     if not args.json:
-        print(changed_lines(old.decode(), new, str(file)))
+        print(changed_lines(text, new, str(file)))
     return push(args, new.encode())
 
 

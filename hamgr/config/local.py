@@ -88,11 +88,15 @@ def _odd_passwords(config: Config) -> Iterator[tuple[str, str]]:
         f"fence.{one.name}.options.password_file": one.options.get("password_file") for one in config.fence_devices
     }
     for key, file in files.items():
+        if not file:
+            continue
         try:
-            password = read_password(Path(file)) if file else ""
+            password = read_password(Path(file))
         except OSError:
             continue  # `hamgr.fencing.trial` reports it
-        if odd_sign(password) or password != password.strip():
+        if not password:
+            yield key, f"line 1 of {file} is empty, so the password is empty. Did you mean that?"
+        elif odd_sign(password) or password != password.strip():
             found = HIDDEN_SIGN[0] if odd_sign(password) else "a blank at its start or end"
             yield key, f"line 1 of {file} has {found}, which counts as part of the password. Did you mean that?"
 

@@ -154,7 +154,7 @@ class Table:
     def flag(self, name: str, default: bool) -> bool:
         def convert(value: Any) -> bool:
             if not isinstance(value, bool):
-                raise ValueError("true or false")
+                raise ValueError("true or false" + _unquoted(value))
             return value
 
         return self.take(name, default, convert)
@@ -162,7 +162,7 @@ class Table:
     def number(self, name: str, default: int, low: int, high: int) -> int:
         def convert(value: Any) -> int:
             if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
-                raise ValueError(f"a whole number from {low} to {high}")
+                raise ValueError(f"a whole number from {low} to {high}" + _unquoted(value))
             return value
 
         return self.take(name, default, convert)
@@ -236,7 +236,7 @@ class Table:
         for name in self.values:
             if name not in self._known:
                 allowed = "one of " + ", ".join(self._known) + self.mistakes.meant(name, self._known)
-                self.mistakes.note(self.key(name), "an unknown key", allowed)
+                self.mistakes.note(self.key(name), "an unknown key", allowed if self._known else "no key here")
 
 
 def key_of(path: str, name: str) -> str:
@@ -256,6 +256,11 @@ def either(words: Collection[str]) -> str:
 def did_you_mean(word: str, known: Collection[str]) -> str:
     near = difflib.get_close_matches(spelled(word[:_LONGEST_NAME], known), list(known), 1)
     return f' (did you mean "{near[0]}"?)' if near else ""
+
+
+def _unquoted(value: object) -> str:
+    quoted = isinstance(value, str) and (value.isdecimal() or value.lower() in ("true", "false"))
+    return ", without quotes" if quoted else ""
 
 
 def _absolute(value: str) -> str:

@@ -71,6 +71,8 @@ def load(path: Path, kinds: Kinds | None = None) -> Config:
 def parse(text: bytes, path: Path, kinds: Kinds | None = None) -> Config:
     """As `load`, of what is or shall be in `path`."""
     source = toml_text.text_of(text, path)
+    if not source.strip():
+        raise ConfigError((Problem(path, "the file", "an empty file", "a configuration (`hamgr setup` writes one)"),))
     return replace(build(path, toml_text.tables_of(source, path), kinds, digest(text), source), text=text)
 
 

@@ -13,16 +13,22 @@ from typing import Any
 
 from hamgr.config.problems import ConfigError, Problem
 from hamgr.config.secrets import is_secret
+from hamgr.core.cluster import MAX_NODES
 from hamgr.machine import text as typed
 from hamgr.machine.text import DOUBLE_QUOTES, SINGLE_QUOTES, TextError
 
 MOST_BYTES = 4 << 20
 MOST_ITEMS = 100_000
 """Keys, tables and items of arrays. A group takes about ten."""
+MOST_LINES = 200_000
+MOST_MARKS = 400_000
+"""Quotes, backslashes and braces. Each costs a step in Python."""
 DEEPEST = 32
 """Arrays in arrays, or parts of a dotted key. tomllib recurses on the first, and is quadratic in the second."""
 LONGEST_WORD = 1000
 """Characters of a key or a number."""
+_SLOW_NODES = 1000
+"""More nodes than this are refused before the parser spends seconds on them."""
 
 # Each closing quote is optional. Otherwise many opening quotes would take quadratic time.
 _QUOTED = (
@@ -52,8 +58,9 @@ def text_of(content: bytes, path: Path) -> str:
     """The file as standard TOML, with its lines and comments where they were. Raises ConfigError."""
     try:
         exact = typed.decode_exactly(content, path)
-        _check_passwords(exact, path)
         text = typed.as_latin1(exact)
+        _check_counts(text, path)
+        _check_passwords(exact, path)
         if not text.isascii() or any(word in text for word in ("True", "TRUE", "False", "FALSE")):
             text = re.sub(f"{_QUOTED}|{_MISTYPED}", _meant, text, flags=re.DOTALL)
         _check_limits(text, path)
@@ -96,10 +103,19 @@ def _check_passwords(exact: str, path: Path) -> None:
             raise TextError(path, f"a character that is not UTF-8 in {match[1]}", typed.UTF8, _line_of(match))
 
 
+def _check_counts(text: str, path: Path) -> None:
+    if (lines := text.count("\n")) > MOST_LINES:
+        raise TextError(path, f"{lines:,} lines", f"at most {MOST_LINES:,}")
+    if (marks := sum(map(text.count, "\"'\\{}" + DOUBLE_QUOTES + SINGLE_QUOTES))) > MOST_MARKS:
+        raise TextError(path, f"{marks:,} quotes, backslashes and braces", f"at most {MOST_MARKS:,}")
+
+
 def _check_limits(text: str, path: Path) -> None:
     bare = re.sub(_QUOTED, lambda match: "\n" * match[0].count("\n"), text, flags=re.DOTALL)
     if "\0" in bare:
         raise TextError(path, "binary data", "a text file", bare.count("\n", 0, bare.index("\0")) + 1)
+    if (nodes := len(set(re.findall(r"\n\[?node\.([\w-]+)", bare)))) > _SLOW_NODES:
+        raise TextError(path, f"{nodes:,} nodes", f"at most {MAX_NODES}")
     items = sum(map(bare.count, "=,[")) - bare.count("\n[[")
     if items >= MOST_ITEMS:
         raise TextError(path, f"{items:,} keys, tables and array items", f"fewer than {MOST_ITEMS:,}")
@@ -127,11 +143,13 @@ def _explained(error: str, text: str, path: Path) -> TextError:
     what, _, place = error.rpartition(" (at ")
     lines = text.split("\n")
     number, column = [*map(int, re.findall(r"\d+", place))] or [len(lines), len(lines[-1]) + 1]
-    line = lines[number - 1]
+    line = lines[number - 1][: column + LONGEST_WORD]
     bare = re.sub(_QUOTED, lambda match: "" if match[0].startswith("#") else '""', line)
     said = re.sub(_QUOTED, lambda match: "" if match[0].startswith("#") else match[0], line)
     if what.startswith(("Cannot", "Duplicate")):
         found, allowed = "a key or a table for the second time", "each key and each table once"
+    elif line.startswith("```"):
+        found, allowed = "a Markdown code fence (```)", "only the text between the fences"
     elif sign := typed.odd_sign("".join(one for one in said if one in DOUBLE_QUOTES + SINGLE_QUOTES)):
         found, allowed = sign
     elif what.startswith(("Unescaped", "Invalid hex")):

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from hamgr.config import toml_text
 from hamgr.config.problems import ConfigError
 from hamgr.config.toml import parse
 from hamgr.lab import demo
@@ -22,6 +23,7 @@ from hamgr.lab.observe import NotAnswering
 from hamgr.lab.plan import ARBITERS, CLIENT, NETWORKS, NODE_NAMES, SHARED_DISK, VIP, Fencing, Options
 from hamgr.lab.watch import LONGEST_GAP_INTERVALS
 from hamgr.machine import terminal
+from hamgr.machine.text import read_text
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 _TIMES = ("keepalive", "warntime", "deadtime", "initdead", "lease", "settle")
@@ -174,7 +176,7 @@ def _up(args: argparse.Namespace) -> int:
 
 def _content(file: Path | None) -> str:
     try:
-        return file.read_text() if file is not None else ""
+        return read_text(file, toml_text.MOST_BYTES) if file is not None else ""
     except OSError as error:
         raise LabError(f"{file} can't be read: {error.strerror}") from error
 

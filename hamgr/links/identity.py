@@ -7,6 +7,7 @@ of this cluster there. Nothing here loads a cryptographic library: gRPC takes th
 from __future__ import annotations
 
 import json
+import math
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
@@ -63,6 +64,9 @@ def read_identity(path: Path, owner: int | None = None) -> Identity:
             found[name] = tuple(map(str, found[name]))
         identity = Identity(**found)
         _check(identity)
+    except json.JSONDecodeError as error:
+        damage = f"something else (damaged JSON in line {error.lineno})"
+        raise IdentityError(f"{path}: found {damage}, allowed a file from `hamgr join TOKEN`") from None
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError, OverflowError):
         found_there, allowed = "something else", "a file from `hamgr join TOKEN`"
         raise IdentityError(f"{path}: found {found_there}, allowed {allowed}") from None
@@ -73,7 +77,8 @@ def _check(identity: Identity) -> None:
     for value in (identity.cluster, identity.node, identity.certificate, identity.key, identity.authorities):
         if not isinstance(value, str) or not value:
             raise ValueError("no text")
-    float(identity.ends)
+    if not math.isfinite(float(identity.ends)):
+        raise ValueError("no time")
     if len(bytes.fromhex(identity.seal)) < 32:
         raise ValueError("a short key")
 

@@ -102,7 +102,8 @@ def _addresses(node: Table, name: str, kinds: dict[str, str], joined: dict[str, 
         address = table.text(link, required=required, check=addresses.check_address)
         if address:
             found[link] = addresses.normal(address)
-    if isinstance(node.values.get("address"), dict):
+    # A link of a mistaken kind may need an address or not.
+    if isinstance(node.values.get("address"), dict) and all(kinds.values()):
         table.finish()
     return found
 

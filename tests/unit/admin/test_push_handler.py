@@ -169,6 +169,13 @@ async def test_every_part_arrives_and_both_nodes_keep_the_same_text(two: tuple[S
     assert (await b.handler.switch(staged.digest, "eve"))[0] is False, "only where it was staged"
 
 
+async def test_a_file_from_notepad_travels_as_older_nodes_read_it(two: tuple[Side, Side], tmp_path: Path) -> None:
+    a, b = two
+    clean = text_of(tmp_path, "")
+    staged = await a.handler.stage(clean.decode().replace('"udp"', "“UDP”").encode("utf-16"), check_only=False)
+    assert a.written == b.written == [StagedRecord(staged.digest, (), clean)]
+
+
 async def test_the_node_that_lacks_a_password_file_warns(
     with_arbiter: tuple[Side, Side], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -96,6 +96,8 @@ def test_the_limits_are_those_of_the_code() -> None:
         f"fewer than {toml_text.MOST_ITEMS:,};",
         f"| {toml_text.DEEPEST} levels",
         f"| {toml_text.LONGEST_WORD} characters",
+        f"| {toml_text.MOST_LINES:,} |",
+        f"| {toml_text.MOST_MARKS:,} |",
         f"the first {MOST_MISTAKES} ",
         f"device | {text.SPECIAL_FILE_SECONDS:g} s",
         f"terminal | {text.PIPELINE_SECONDS:g} s",

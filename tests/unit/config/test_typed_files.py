@@ -16,10 +16,12 @@ from hypothesis import strategies as st
 from arbiter import config as arbiter
 from hamgr.config import toml, toml_text
 from hamgr.config.advice.warnings import warnings
+from hamgr.config.local import examine_warnings
 from hamgr.config.model import Config
 from hamgr.config.portable import portable
 from hamgr.config.problems import ConfigError
 from hamgr.config.tables.fence_devices import OWN_CHOICES
+from hamgr.fencing.trial import bad_files
 from hamgr.resources.kinds import RESOURCE_KINDS
 
 FILE = Path("f")
@@ -98,6 +100,9 @@ def test_valid_toml_is_never_changed(one: str, other: str) -> None:
         ('"2 s"', "2s", "a value without quotes in line 2"),
         ('"2 s"', '"2s"\ntiming.deadtime = 3', "for the second time in line 3"),
         ('"10.0.0.2"', '"10.0.0.2\u200b"', "an invisible character (U+200B) in line 5"),
+        ('"udp"', '"udp."', 'did you mean "udp"?'),
+        ("false", '"false"', "true or false, without quotes"),
+        ("cluster =", "```toml\ncluster =", "code fence (```) in line 1"),
         ("timing.deadtime", "timing.DEADTIME", 'did you mean "deadtime"?'),
     ],
 )
@@ -111,6 +116,21 @@ def test_the_bytes_of_a_password_are_not_guessed() -> None:
     assert "not UTF-8 in password in line 6" in refusal(CLEAN.replace("Sesame", "Süd"), "cp1252")
     (device,) = meaning(CLEAN.replace("Sesame", "“S–d”").encode()).fence_devices
     assert device.options["password"] == "“S–d”"
+
+
+@pytest.mark.parametrize(
+    ("content", "said"),
+    [(b"Sesame \n", "a blank"), (b"\nSesame", "is empty"), ("“Sesame”".encode(), "typographic"), (b"\xfc", "UTF-8")],
+)
+def test_the_check_of_a_node_looks_into_a_password_file(tmp_path: Path, content: bytes, said: str) -> None:
+    (file := tmp_path / "bmc").write_bytes(content)
+    file.chmod(0o600)
+    text = CLEAN.partition("[[")[0].replace('password = "Sesame"', f'password_file = "{file}"')
+    config = meaning(text.encode())
+    (message,) = [*bad_files(config.fence_devices[0]), *map(str, examine_warnings(config, "a", RESOURCE_KINDS))]
+    assert said in message
+    assert "line 1" in message
+    assert "Sesame" not in message.replace(str(file), "")
 
 
 def test_a_dash_in_an_argument_is_asked_about_unless_it_is_escaped() -> None:
@@ -145,7 +165,10 @@ def test_the_configuration_knows_each_choice_of_our_agents() -> None:
         ("a = ", "{a = ", 5000, "32 levels"),
         ("a", '."a"', 50_000, "32 levels"),
         ("a = ", "9", 5000, "1000 characters"),
-        ("", "[node.nN]\n", 100_000, "fewer than 100,000"),
+        ("", "[node.nN]\n", 100_000, "nodes, allowed at most 16"),
+        ("nodes = [", '"nN",', 100_000, "fewer than 100,000"),
+        ("", "\n", 200_001, "at most 200,000"),
+        ("", "'", 400_001, "at most 400,000"),
         ("", "kN = 1\n", 2000, "more than 1000 mistakes"),
         ("", "#" * 1024, 4097, "4 MiB"),
     ],
