@@ -3,6 +3,8 @@ PYTHON ?= python3
 VENV ?= .venv
 SEEDS ?= 300
 SEED ?= 1
+DEB_PYTHON ?= /usr/bin/python3
+DEB_COMPRESSION ?= xz
 
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
@@ -26,7 +28,7 @@ elif [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then \
 else echo "Missing system packages, what needs them is skipped:$$missing"; fi
 endef
 
-.PHONY: all test test-vm lint stubs sim lab demo bench clean system system-vm
+.PHONY: all test test-vm lint stubs sim lab demo bench deb clean system system-vm
 all: test
 
 test: lint
@@ -65,6 +67,13 @@ demo: $(READY)
 
 bench: $(READY)
 	$(BIN)/python bench/failover.py
+
+# The Debian package, in dist/. It fits the release and the architecture of this machine.
+deb:
+	@$(NEED); $(DEB_PYTHON) -c 'import ensurepip' 2>/dev/null || missing=" python3-venv"; $(INSTALL)
+	@$(DEB_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
+	  { echo "The package needs the system's Python 3.11 or later; name one: make deb DEB_PYTHON=/usr/bin/python3.11"; exit 1; }
+	@$(DEB_PYTHON) packaging/build_deb.py --compression $(DEB_COMPRESSION)
 
 clean:
 	rm -rf $(VENV) .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache
