@@ -13,7 +13,7 @@ export PATH := $(PATH):/usr/sbin:/sbin
 unexport PYTHONDONTWRITEBYTECODE
 # Labs mostly wait: two at a time take half as long. What a busy machine made late is tried once more, and told of (R). A
 # broken promise, two owners at once or an acknowledged row that is lost, fails the first time.
-LAB_TESTS = $(BIN)/pytest tests/lab tests/manual -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise -raR
+LAB_TESTS = $(BIN)/pytest tests/package tests/lab tests/manual -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise -raR
 PROTO := proto/hamgr/v1/cluster.proto proto/hamgr/v1/arbiter.proto proto/hamgr/v1/admin.proto
 PROTOC = PATH="$(abspath $(BIN)):$$PATH" $(BIN)/python -m grpc_tools.protoc -I proto --python_out=$(1) --pyi_out=$(1) --grpc_python_out=$(1) \
   --mypy_grpc_out=quiet:$(1) $(PROTO)
@@ -32,7 +32,7 @@ endef
 all: test
 
 test: lint
-	$(BIN)/pytest tests --ignore=tests/lab --ignore=tests/manual --ignore=tests/vm -n 2 --dist loadfile --reruns 1 -raR
+	$(BIN)/pytest tests --ignore=tests/lab --ignore=tests/manual --ignore=tests/package --ignore=tests/vm -n 2 --dist loadfile --reruns 1 -raR
 	$(BIN)/python -m hamgr.sim --seeds $(SEEDS)
 	for rare in --watchdog --no-arbiter "--arbiter disk"; do $(BIN)/python -m hamgr.sim $$rare --seeds 100 || exit; done
 	$(LAB_TESTS)
@@ -96,7 +96,7 @@ system:
 	need /usr/lib/ocf/resource.d/heartbeat/Dummy resource-agents; need drbdadm drbd-utils; need curl curl; need apache2 apache2-bin; need wget wget; need mkfs.ext4 e2fsprogs; need mkfs.btrfs btrfs-progs; need fuser psmisc; need modprobe kmod; \
 	need mariadbd mariadb-server-core; need mariadb mariadb-client-core; \
 	need ganesha.nfsd "nfs-ganesha nfs-ganesha-vfs"; need nfs-cp libnfs-utils; \
-	need /lib/systemd/systemd systemd; need dbus-daemon dbus; \
+	need /lib/systemd/systemd systemd; need dbus-daemon dbus; need mmdebstrap mmdebstrap; need git git; need groff groff-base; \
 	need unshare util-linux; need mount mount; need sfdisk fdisk; need ping iputils-ping; need setpriv util-linux; \
 	need socat socat; need strace strace; need faketime faketime; need sshfs sshfs; need fusermount3 fuse3; need /usr/lib/openssh/sftp-server openssh-sftp-server; \
 	need ssh openssh-client; need fence_dummy fence-agents; need stonith cluster-glue; need xmllint libxml2-utils; need openssl openssl; \

@@ -55,6 +55,9 @@ _FILES = {
 class Images:
     """Creates disks in a directory. hosts: the text of /etc/hosts. with_hamgr: its commands and units are installed."""
 
+    system = Path("/")
+    """The disks get their packages from this root directory."""
+
     def __init__(self, directory: Path, hosts: str, with_hamgr: bool) -> None:
         self._directory, self._hosts, self._with_hamgr = directory, hosts, with_hamgr
         directory.mkdir()
@@ -66,10 +69,10 @@ class Images:
         """The root directory of a new machine with this host name."""
         identity = uuid.uuid4().hex
         root, changes = self._directory / identity, self._directory / f"{identity}-changes"
-        _hide(changes)
+        _hide(self.system, changes)
         for top in ("usr", "etc", "var"):
-            self._overlay(Path("/", top), root / top, changes / top)
-        for link in Path("/").iterdir():
+            self._overlay(self.system / top, root / top, changes / top)
+        for link in self.system.iterdir():
             if link.is_symlink() and link.name.startswith(("bin", "sbin", "lib")):
                 (root / link.name).symlink_to(link.readlink())
         for empty in ("dev", "proc", "sys", "run", "tmp", "srv", "opt", "mnt", "home", "root", VENV[1:]):
@@ -135,14 +138,14 @@ def _commands() -> dict[str, str]:
     return tomllib.loads((SOURCE / "pyproject.toml").read_text())["project"]["scripts"]
 
 
-def _hide(changes: Path) -> None:
+def _hide(system: Path, changes: Path) -> None:
     """With opaque directories and whiteouts (the kernel's Documentation/filesystems/overlayfs.rst)."""
     for path in _EMPTY:
         (changes / path).mkdir(parents=True)
         os.setxattr(changes / path, "trusted.overlay.opaque", b"y")
     for pattern in _ABSENT:
-        for found in Path("/").glob(pattern):
-            whiteout = changes / found.relative_to("/")
+        for found in system.glob(pattern):
+            whiteout = changes / found.relative_to(system)
             whiteout.parent.mkdir(parents=True, exist_ok=True)
             os.mknod(whiteout, stat.S_IFCHR, 0)
 

@@ -32,6 +32,8 @@ def _as_in_the_manual(address: str) -> str:
 
 
 class Room(World):
+    _IMAGES = Images
+
     def __init__(self, layout: plan.Layout) -> None:
         super().__init__(layout)
         os.umask(0o022)
@@ -40,7 +42,8 @@ class Room(World):
         self._cards: Counter[str] = Counter()
         self._requests |= {"new-disk": self._new_disk, "new-cards": self._new_cards}
         hosts = [f"{self.ports(name)[0].addresses[0].split('/')[0]} {name}\n" for name in self._options.machine_names]
-        self._images = Images(layout.directory / "m", "127.0.0.1 localhost\n" + "".join(hosts), self._wanted["hamgr"])
+        hosts.insert(0, "127.0.0.1 localhost\n")
+        self._images = self._IMAGES(layout.directory / "m", "".join(hosts), self._wanted["hamgr"])
         self._groups = layout.directory / "m" / "cgroup"
         self._groups.mkdir()
         run_tool(["mount", "-t", "cgroup2", "cgroup2", str(self._groups)])

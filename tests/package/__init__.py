@@ -1,0 +1,1 @@
+"""Installs, upgrades and removes hamgr on machines with a clean Debian."""
