@@ -32,13 +32,24 @@ def parser_of(command: EntryPoint) -> argparse.ArgumentParser:
 
 
 def man_page(parser: argparse.ArgumentParser, related: list[str]) -> str:
+    _drop_repeated_descriptions(parser)
     page = Manpage(parser, format="single-commands-section")
     page.section, page.source, page.manual = 8, f"hamgr {__version__}", "hamgr manual"
     page.description = " ".join(re.split(r"\.(?:\s|$)", parser.description or "")[0].split())
     others = ",\n".join(f".BR \\%{name} (8)" for name in related)
     page.add_section("see also", ">", f"{others}\n.PP\nThe manual is in /usr/share/doc/hamgr/docs.")
-    title, _, body = str(page).partition("\n")
+    title, _, body = str(page).replace("POSITIONAL ARGUMENTS", "COMMANDS").partition("\n")
     return f"{title}\n.nh\n.ad l\n{body}"  # no hyphens inside options
+
+
+def _drop_repeated_descriptions(parser: argparse.ArgumentParser) -> None:
+    """The page shows both the help line and the description of a subcommand. Often they are the same sentence."""
+    for action in parser._actions:
+        for listed in getattr(action, "_choices_actions", ()):
+            command = action.choices[listed.dest]
+            if (command.description or "").lower().rstrip(".") == (listed.help or "").lower():
+                command.description = None
+            _drop_repeated_descriptions(command)
 
 
 def _intercepted(command: EntryPoint) -> argparse.ArgumentParser:
