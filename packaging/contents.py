@@ -65,14 +65,15 @@ def licence(library: Distribution, root: Path) -> str:
     said, files = library.metadata, library.files or []
     home = Path(str(library.locate_file(""))).relative_to(root)
     classified = [one.split(" :: ")[-1] for one in said.get_all("Classifier", []) if one.startswith("License")]
-    name = said.get("License-Expression") or said.get("License") or " or ".join(classified)
+    names = (said.get("License-Expression"), said.get("License"), " or ".join(classified), "other")
+    name = next(one for one in names if one and "\n" not in one)  # some have the whole text there
     texts = [file for file in files if file.name.upper().startswith(("LICEN", "COPYING", "NOTICE"))]
     tops = sorted({file.parts[0] for file in files} - {".."})
     lines = [
         "Files:",
         *(f" {home}/{top}{'/*' if (root / home / top).is_dir() else ''}" for top in tops),
         f"Copyright: {said.get('Author') or said.get('Author-email') or f'The authors of {library.name}'}",
-        f"License: {name.splitlines()[0] if name else 'other'}",
+        f"License: {name}",
         f" {library.name} {library.version} states its terms in:",
         *(f" /{home}/{file}" for file in texts or [file for file in files if file.name == "METADATA"]),
     ]

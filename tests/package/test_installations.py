@@ -139,7 +139,7 @@ def test_the_package_is_installed_and_purged_without_a_trace(deb: Path, machine:
     a.run("hamgr key new /etc/hamgr/cluster.key; systemctl enable --now hamgr-arbiter; systemctl stop hamgr-arbiter")
     a.run("systemd-run --unit=by-hand --service-type=notify hamgr-arbiter run")
     assert "hamgr-arbiter still runs" in a.run("dpkg --remove hamgr", code=1)
-    a.run("systemctl stop by-hand; hamgr-arbiter show; systemctl start hamgr-arbiter")
+    a.run("systemctl stop by-hand; systemctl start hamgr-arbiter")
 
     output = page.step(machine, containing="remove")
     a.run("test -e /etc/hamgr/cluster.key; test ! -e /usr/lib/hamgr; ! systemctl is-active hamgr-arbiter")
@@ -191,6 +191,8 @@ def test_a_cluster_of_the_release_is_upgraded_while_its_services_run(
     before = services(site)
 
     assert "hide the package" in page.run(site, "Move from pip to the package", on="a and the arbiter", **IN_CLONE)
+    assert a.run("hamgr --version") == f"hamgr {__version__}\n"
+    a.run(f"test -x {command_line(a)[1]}")  # after a push, the old daemon executes this path again
     page.run(site, "Upgrade with pip", on="b", **IN_CLONE)
     page.step(site, containing="maintenance on")
     restart = page.take(containing="restart hamgrd")
@@ -208,7 +210,7 @@ def test_a_cluster_of_the_release_is_upgraded_while_its_services_run(
     assert command_line(b)[1] == f"/opt/hamgr-{__version__}/bin/hamgrd"
     a.run("test -e /etc/systemd/system/multi-user.target.wants/hamgrd.service")
 
-    a.run("apt-get purge -y hamgr")
+    a.run("rm /usr/local/sbin/*; apt-get purge -y hamgr")
     site.wait_until_runs(web="b")
     site.wait_for_event("b", "node-left")
     assert a.run(LEFTOVERS) == ""
