@@ -143,7 +143,8 @@ class Transport:
         try:
             unsealed = self._codec.unseal(link, frame, speakers)
         except Rejected as rejected:
-            if rejected.reason is not RejectReason.NOT_FOR_US or not self._is_shared(link):
+            # On a shared medium a node hears all frames, also its own.
+            if rejected.reason not in (RejectReason.NOT_FOR_US, RejectReason.REFLECTED) or not self._is_shared(link):
                 self.counters.rejected(link, rejected.reason, source)
                 self.refusals.received(link, rejected.reason, source)
             return rejected.reason
