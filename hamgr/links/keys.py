@@ -126,7 +126,7 @@ def _parse_authkeys(path: Path, text: str) -> Keys:
 
 def is_authkeys(text: str) -> bool:
     """Whether a key file is one of Heartbeat's: only those have an `auth` line."""
-    return any(line.split(None, 1)[:1] == ["auth"] for line in text.split("\n"))
+    return any(words_of(line)[:1] == ["auth"] for line in text.split("\n"))
 
 
 def words_of(line: str) -> list[str]:
