@@ -12,6 +12,8 @@ import tomlkit
 from tomlkit.exceptions import ParseError
 from tomlkit.items import InlineTable, Table
 
+from hamgr.config.change.node_settings import DEFAULT_SITE, leave_sites, with_site
+
 TWO = 2
 """Nodes: what a link joins at least, and what two_node is for."""
 
@@ -53,6 +55,7 @@ def with_node(text: str, new: NewNode) -> str:
     if new.addresses:
         table["address"] = _inline(new.addresses)
     text = _with_table(tomlkit.dumps(root), "node", new.name, table)
+    text = with_site(text, new.name, DEFAULT_SITE) if root.get("site") else text
     return _with_table(text, "fence", _free_name(root, new.name), _device(new)) if new.agent else text
 
 
@@ -168,6 +171,8 @@ def without_node(text: str, node: str) -> str:
     _take_off_links(root, node)
     for name in [name for name, device in root.get("fence", {}).items() if device.get("node") == node]:
         del root["fence"][name]
+        leave_sites(root, "devices", name)
+    leave_sites(root, "nodes", node)
     if root.get("arbiter", {}).get("tie_breaker") == node:
         del root["arbiter"]["tie_breaker"]
     _forget_two_node(root, len(nodes))

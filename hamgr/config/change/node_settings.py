@@ -7,36 +7,38 @@ from typing import Any
 import tomlkit
 from tomlkit.items import InlineTable
 
-from hamgr.config.change.edit import EditError
-
 DEFAULT_SITE = "default"
-"""For the other nodes when the first site is named: with sites, every node must be in one."""
+"""For nodes that were given no site: with sites, every node must be in one."""
 
 
 def with_votes(text: str, node: str, votes: int) -> str:
-    """Raises EditError, or ValueError if the text is not TOML."""
+    """Raises ValueError."""
     root: Any = tomlkit.parse(text)
     root["node"][_known(root, node)]["votes"] = votes
     return tomlkit.dumps(root)
 
 
 def with_site(text: str, node: str, site: str) -> str:
-    """A site that is left without nodes and devices is removed. Raises as `with_votes`."""
+    """Raises ValueError."""
     root: Any = tomlkit.parse(text)
     node = _known(root, node)
     if not root.get("site"):
         root = _with_new_site(root, DEFAULT_SITE, list(root["node"]))
     if site not in root["site"]:
         root = _with_new_site(root, site, [])
-    for name, table in list(root["site"].items()):
-        nodes = list(table.get("nodes", ()))
-        if name == site and node not in nodes:
-            table["nodes"] = [*nodes, node]
-        elif name != site and nodes == [node] and not table.get("devices"):
-            del root["site"][name]
-        elif name != site and node in nodes:
-            table["nodes"].remove(node)
+    if node not in root["site"][site].get("nodes", ()):
+        leave_sites(root, "nodes", node)
+        root["site"][site]["nodes"] = [*root["site"][site].get("nodes", ()), node]
     return tomlkit.dumps(root)
+
+
+def leave_sites(root: Any, key: str, member: str) -> None:
+    """Take one of the "nodes" or "devices" out of its site. A site that becomes empty is removed."""
+    for name, table in list(root.get("site", {}).items()):
+        if member in table.get(key, ()):
+            table[key].remove(member)
+            if not table.get("nodes") and not table.get("devices"):
+                del root["site"][name]
 
 
 def _with_new_site(root: Any, name: str, nodes: list[str]) -> Any:
@@ -53,4 +55,4 @@ def _known(root: Any, node: str) -> str:
     for name in names:
         if name.lower() == node.lower():
             return name
-    raise EditError(f"there is no node {node!r}; there are {', '.join(names)}")
+    raise ValueError(f"there is no node {node!r}; there are {', '.join(names)}")
