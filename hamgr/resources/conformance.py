@@ -26,11 +26,14 @@ STATUS_SAYS = {
     RUNNING: "while it is started, status must say that it runs (exit code 0)",
 }
 SUCCEEDS = {
-    "start": ("a start must succeed", "a start of what is started already must succeed"),
-    "stop": ("a stop must succeed, or else its node is fenced", "a stop of what is stopped already must succeed"),
+    "start": ("a start must succeed", "a start must succeed when the service already runs"),
+    "stop": (
+        "a stop must succeed, or else its node is fenced",
+        "a stop must succeed when the service is already stopped",
+    ),
 }
-USABLE = "its options must suit this machine, once what comes before it is started"
-HOLDS = "what it leaves in the background must not hold its output: redirect it, such as >/dev/null 2>&1"
+USABLE = "its options must be valid on this machine after the earlier resources have started"
+HOLDS = "its background processes must not keep its output open: redirect it with >/dev/null 2>&1"
 
 
 def _no_objections() -> Sequence[str]:
@@ -117,7 +120,7 @@ class Trial:
         for _ in range(TIMES):
             if await self._status(member, STOPPED, "") is RUNNING:
                 raise Halted(
-                    f"{member.config.name} says that it runs, and nothing was started; if it does, stop it first; if "
+                    f"{member.config.name} says that it runs before any start. If it does run, stop it first. If "
                     "it does not, its status is wrong"
                 )
 

@@ -147,7 +147,7 @@ class Descendants:
             return
         await end(before, until)
         if not await _ceased(status, before, until):
-            raise ResourceError("its stop said that it was done, but its status still says that it runs")
+            raise ResourceError("its stop succeeded, but its status still says that it runs")
 
     async def left(self) -> str:
         """Who still runs, for people; "" if nobody is known."""
@@ -193,7 +193,7 @@ async def end(processes: Sequence[Process], until: float) -> None:
         send(process, signal.SIGTERM)
     while left := [process for process in processes if still_there(process)]:
         if clock() >= max(until, kill_at + KILL_WAIT):
-            raise ResourceError(f"{named(left)} was killed, but hangs in the kernel: see its disk")
+            raise ResourceError(f"{named(left)} was killed, but hangs in the kernel: check its disk")
         if clock() >= kill_at:
             for process in left:
                 send(process, signal.SIGKILL)

@@ -125,7 +125,7 @@ class Unkilled:
         """Which processes there are now; "" if there are none."""
         self._processes = [process for process in self._processes if still_there(process)]
         named = ", ".join(map(str, self._processes))
-        return f"{named} of an earlier operation was killed, but hangs in the kernel: see its disk" if named else ""
+        return f"{named} of an earlier operation was killed, but hangs in the kernel: check its disk" if named else ""
 
     async def gone(self) -> None:
         """Raises ResourceError if they do not end soon."""
@@ -248,7 +248,7 @@ def why_not_run(program: str, searched: str | None = None) -> str:
     if stat.S_ISDIR(mode):
         return "Permission denied: it is a directory"
     if not stat.S_ISREG(mode):
-        return "Permission denied: it is no regular file"
+        return "Permission denied: it is not a regular file"
     if status.st_size == 0:
         return "it is empty"
     if not os.access(path, os.X_OK):

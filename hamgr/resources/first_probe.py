@@ -66,7 +66,7 @@ async def _untold(config: Config, node: str, group: GroupConfig, resource: Resou
         await asked.prepare()
         status, problem = await status_of(resource, asked)
     except NotAsked as error:
-        return f"it can't be asked now: {error}"
+        return f"its status can't be checked now: {error}"
     finally:
         await asked.close()
     return problem or "it is neither running nor stopped" if status is ResourceStatus.FAILED else ""

@@ -103,7 +103,7 @@ class GroupRunner:
             except Exception as error:
                 if not (lacking := lack(error)):
                     raise
-                log.warning("group %s is not prepared as a whole: %s", self._name, lacking)
+                log.warning("can't prepare all resources of group %s: %s", self._name, lacking)
 
     def start(self) -> None:
         self._begin(self._start)
@@ -226,7 +226,7 @@ class GroupRunner:
                 status, problem = await status_of(config, resource)
             except NotAsked as error:
                 if not unasked:
-                    log.warning("%s of group %s can't be asked how it is: %s", config.name, self._name, error)
+                    log.warning("can't check the status of %s in group %s: %s", config.name, self._name, error)
                 unasked = True
                 continue
             unasked = False

@@ -132,7 +132,7 @@ class Begun:
     async def hindrance(self) -> str:
         """What a hamgrd before this one left on its way; "" if nothing."""
         process = await self._earlier()
-        return f"a start that an earlier hamgrd began is still on its way: {process}" if process is not None else ""
+        return f"a start that an earlier hamgrd began is still running: {process}" if process is not None else ""
 
     async def end_earlier(self) -> None:
         """Raises ResourceError if it can't be ended."""

@@ -129,7 +129,7 @@ async def test_a_name_that_means_another_unit_now_hides_not_the_one_that_was_sta
     await unit("server").start()
     changed = unit("other")
     assert await changed.status() is FAILED
-    assert changed.reason == "other.service is inactive, but server.service, which works for it, is active (running)"
+    assert changed.reason == "other.service is inactive, but server.service, which belongs to it, is active (running)"
     await changed.stop()
     assert state(machine, "server.service") == "inactive"
     assert await changed.status() is STOPPED
@@ -179,7 +179,7 @@ async def test_a_job_that_outlived_its_timer_is_found_and_a_finished_one_is_no_f
     machine.run("systemctl", "start", "--no-block", "report.service")
     machine.run("systemctl", "stop", "report.timer")
     assert await one.status() is FAILED
-    assert one.reason.startswith("report.timer is inactive, but report.service, which works for it, is activating")
+    assert one.reason.startswith("report.timer is inactive, but report.service, which belongs to it, is activating")
     await one.stop()
     assert await one.status() is STOPPED
 
@@ -223,7 +223,7 @@ async def test_what_a_target_started_is_watched_and_stopped_with_it(machine: Boo
     machine.run("systemctl", "kill", "--signal=KILL", "web.service")
     await until(lambda: state(machine, "web.service") == "failed")
     assert await one.status() is FAILED
-    assert one.reason == "web.service, which works for app.target, is failed: signal, status 9"
+    assert one.reason == "web.service, which belongs to app.target, is failed: signal, status 9"
     await one.start()
     assert await one.status() is RUNNING
     later = unit("app.target")
@@ -256,7 +256,7 @@ async def test_a_death_under_an_umbrella_is_told_at_once(machine: Booted, unit: 
     assert await one.status() is RUNNING
     assert told.empty(), "a restart by hand is no death"
     machine.run("systemctl", "kill", "--signal=KILL", "umbrella@1.service")
-    why = "umbrella@1.service, which works for umbrella.service, is failed: signal, status 9"
+    why = "umbrella@1.service, which belongs to umbrella.service, is failed: signal, status 9"
     assert await asyncio.wait_for(told.get(), 10) == why
     assert await one.status() is FAILED
     await one.stop()

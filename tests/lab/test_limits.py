@@ -51,7 +51,7 @@ stop_timeout = "5s"
 """
 
 LOOKS = 100
-UNASKED = "can't be asked how it is"
+UNASKED = "can't check the status of"
 TAKEOVER = 0.6
 """Seconds without an answer that it takes at least when a node is lost (the deadtime)."""
 

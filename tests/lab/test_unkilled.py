@@ -58,7 +58,7 @@ async def test_a_start_that_hangs_in_the_kernel_keeps_its_resource_from_being_st
             await service.start()
     assert await service.status() is ResourceStatus.FAILED
     assert "of an earlier operation was killed, but hangs in the kernel" in service.reason
-    with pytest.raises(ResourceError, match="hangs in the kernel: see its disk"):
+    with pytest.raises(ResourceError, match="hangs in the kernel: check its disk"):
         await service.stop()
     disk.go_on()
     await service.stop()

@@ -45,7 +45,7 @@ async def _once(kernel: Kernel, neighbours: Neighbours, card: Card, address: IPA
             try:
                 neighbours.ask(card, address)
             except OSError as error:
-                log.warning("vip %s: can't ask on %s: %s", address, card.name, error.strerror)
+                log.warning("vip %s: can't probe for conflicts on %s: %s", address, card.name, error.strerror)
                 return None
             await asyncio.wait([found], timeout=wait / QUESTIONS)
             if found.done():

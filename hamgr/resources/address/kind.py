@@ -59,7 +59,7 @@ def _check_broadcast(value: str) -> str:
 def _warnings_here(options: Mapping[str, OptionValue]) -> Iterable[tuple[str, str]]:
     interface, here = options.get("interface"), [name for _, name in socket.if_nameindex()]
     if isinstance(interface, str) and interface not in here:
-        text = f"{interface} is not here (there is {', '.join(sorted(here))}): until it comes the group can't run here"
+        text = f"{interface} is not here (there is {', '.join(sorted(here))}): the group can't run here without it"
         yield "interface", text
     elif "address" in options and (interface is None or "/" not in str(options["address"])):
         from hamgr.resources.address.placer import why_no_place

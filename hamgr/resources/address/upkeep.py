@@ -134,7 +134,7 @@ class Keeper:
             try:
                 self._neighbours.ask(self._card, self._address.ip)
             except OSError as error:
-                log.info("vip %s: can't ask on %s: %s", self._address, self._card.name, error.strerror)
+                log.info("vip %s: can't probe for conflicts on %s: %s", self._address, self._card.name, error.strerror)
             await asyncio.sleep(ASK_INTERVAL)
 
     def _heard(self, index: int, mac: bytes) -> None:
@@ -154,10 +154,10 @@ class Keeper:
         who = self._kernel.who(card.index, mac, self._address.ip)
         if nodes:
             kind, whose = Kind.SPLIT_BRAIN, f"node {' and '.join(nodes)} of this cluster"
-            what = "check the data; switch that node off, or stop there what nobody told it to start"
+            what = "check your data. Switch that node off, or stop the group's services on it"
         else:
             kind, whose = Kind.ADDRESS_CONFLICT, "another machine"
-            what = "take the address away from it, or switch it off"
+            what = "remove the address from that machine, or switch it off"
         self._tell(kind, f"{whose} {has} {self._address.ip} on {card.name}: {who}. Clients may reach either; {what}")
 
     # -- the kernel ---------------------------------------------------------------------------------------------
@@ -193,14 +193,14 @@ class Keeper:
             changes.add(self._kernel, card.index, self._address, self._extra)
         except OSError as error:
             gone = error.errno == errno.ENODEV  # the interface itself goes, and its addresses were told of first
-            why = f"someone removed {self._address} from {card.name}; putting it back: {error.strerror}"
+            why = f"someone removed {self._address} from {card.name}; hamgr can't put it back: {error.strerror}"
             self._fail(f"interface {card.name} is gone" if gone else why)
             return
         if card.up:
             self._tell(Kind.WARNING, f"someone removed {self._address} from {card.name}; hamgr put it back")
         else:
             # An interface that goes down loses its IPv6 addresses, and comes up without them.
-            log.info("vip %s: %s went down and lost it; it is there again", self._address, card.name)
+            log.info("vip %s: %s went down and lost the address; hamgr put it back", self._address, card.name)
         self._tentative = _is_tentative(card, self._kernel.held(self._address.ip))
         if self._neighbours is not None:
             self._repeat(self._habits.announcements)

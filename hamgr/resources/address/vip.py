@@ -78,7 +78,7 @@ class Vip:
         try:
             await self._ready()
         except ResourceError as error:
-            log.warning("vip %s: %s; tried again at the start", self._address, error)
+            log.warning("vip %s: %s; hamgr tries again when the group starts", self._address, error)
             return
         self._changed()
         # It may be here from before; other groups' addresses would be taken for the machine's own now.
@@ -100,7 +100,9 @@ class Vip:
             try:
                 self._neighbours = Neighbours.join()
             except OSError as error:
-                log.warning("vip %s: can't speak with the neighbours: %s", self._address, error.strerror)
+                log.warning(
+                    "vip %s: can't open a socket for ARP and neighbour discovery: %s", self._address, error.strerror
+                )
             self._keeper = Keeper(
                 self._kernel, self._neighbours, self._habits, self._surroundings, lambda why: self._failed(why)
             )
@@ -168,13 +170,13 @@ class Vip:
         text = f"another machine has {self._address} on {card.name}: {kernel.who(card.index, mac, self._address)}"
         if self._refuse:
             what = (
-                "Nothing is started beside it: take the address away from it, or switch it off, then"
-                f' `hamgr cleanup {self._surroundings.group}`; conflict = "alert" would take it all the same'
+                "The group does not start. Remove the address from that machine or switch it off, then run"
+                f' `hamgr cleanup {self._surroundings.group}`. With conflict = "alert", hamgr starts anyway'
             )
         else:
             what = (
-                'It is taken all the same (conflict = "alert"), and clients may reach either: take the address away'
-                " from it, or switch it off"
+                'hamgr starts anyway (conflict = "alert"), so clients may reach either machine. Remove the address'
+                " from that machine, or switch it off"
             )
         self._surroundings.tell(Kind.ADDRESS_CONFLICT, f"{text}. {what}")
         if self._refuse:
@@ -323,9 +325,9 @@ class Vip:
                 self._failed(f"{lacks}, again and again: {how_often}")
             else:
                 SourceRoutes(self._routes, self._address).settle(index)
-                log.info("vip %s: %s; mended", self._address, lacks)
+                log.info("vip %s: %s; hamgr restored the routes", self._address, lacks)
         except (ResourceError, OSError) as error:
-            self._failed(f"its source routes can't be mended: {error}")
+            self._failed(f"can't restore its source routes: {error}")
 
     def _what_hinders(self) -> str:
         try:

@@ -249,10 +249,16 @@ class Check:
                 self._runs, self._turns = not self._runs, 0
         if self._runs:
             if problem:
-                log.warning("%s: %s (%d of %d that count)", self._service.where, problem, self._turns, self._fall)
+                log.warning(
+                    "%s: %s (bad answer %d; %d in a row are a failure)",
+                    self._service.where,
+                    problem,
+                    self._turns,
+                    self._fall,
+                )
             self.reason = ""
             return ResourceStatus.RUNNING
-        self.reason = problem or f"it has answered {self._turns} times again, of {self._rise} that count"
+        self.reason = problem or f"it has given {self._turns} of the {self._rise} good answers that end the failure"
         return ResourceStatus.STOPPED
 
     async def close(self) -> None:

@@ -66,7 +66,7 @@ async def ask(numbers: Collection[Number], known: str, seconds: float, asking: U
         return Answer(unknown=str(error))
     codes = [int(line) for line in finished.stdout.split()]
     if finished.code != 0 or len(codes) != len(here):
-        return Answer(unknown=f"the question whether {shown(here)} is free {finished}")
+        return Answer(unknown=f"the check whether {shown(here)} is free {finished}")
     held = frozenset(number for number, code in zip(here, codes, strict=True) if code == errno.EBUSY)
     unasked = [
         f"{here[number]}: {os.strerror(code)}" for number, code in zip(here, codes, strict=True) if code in NOT_ASKED

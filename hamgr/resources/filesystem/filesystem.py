@@ -86,7 +86,7 @@ class Filesystem:
         try:
             await asyncio.to_thread(os.makedirs, self._directory, exist_ok=True)
         except OSError as error:
-            raise ResourceError(f"{self._directory} can't be made as a directory: {error.strerror}") from error
+            raise ResourceError(f"{self._directory} can't be created as a directory: {error.strerror}") from error
 
     async def _mount(self, before: Seen) -> None:
         command = ["mount"]

@@ -51,7 +51,7 @@ def _problems_here(options: Mapping[str, OptionValue]) -> Iterable[Fact]:
     """The device may be on the other node now (DRBD, iSCSI), so that it is looked for at a start only."""
     directory = options.get("directory")
     if isinstance(directory, str) and os.path.exists(directory) and not os.path.isdir(directory):
-        yield "directory", f"{describe(directory)}, which is none", "a directory, or nothing there yet"
+        yield "directory", f"{describe(directory)}, which is not a directory", "a directory, or nothing there yet"
     fstype, device = options.get("fstype"), str(options.get("device", ""))
     if not _ON_DISK.fullmatch(device) and not _OF_SERVER.fullmatch(device) and fstype not in NAMED:
         allowed = f"a path below /dev; a name alone is for the types {', '.join(NAMED)}"

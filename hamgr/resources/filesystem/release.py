@@ -143,7 +143,7 @@ def who_has(seen: Seen, disks: set[Number], answer: exclusive.Answer) -> Obstacl
     """Who has a disk that no list of mounts shows."""
     what = f"{seen.device.named} is mounted nowhere, but in use"
     if not answer.held:
-        why = f"{seen.device.named} is mounted nowhere, but nobody can tell whether it is free: {answer.unknown}"
+        why = f"{seen.device.named} is mounted nowhere, but hamgr can't tell whether it is free: {answer.unknown}"
         return Obstacle(what, why, [])
     swaps = [line.split(" ")[0] for line in SWAPS.read_text().split("\n")[1:]] if SWAPS.exists() else []
     if swap := next((path for path in swaps if number_of(path) in disks), ""):
@@ -152,7 +152,7 @@ def who_has(seen: Seen, disks: set[Number], answer: exclusive.Answer) -> Obstacl
         return Obstacle(what, f"{what}: it was only detached (umount -l), and is {named(users)}", users)
     if users := openers_of(disks):
         return Obstacle(what, f"{what}: {shown(disks)} is {named(users)}", users, sure=False)
-    why = f"{what}: no process that has {shown(answer.held)} was found; look for a mount namespace without one"
+    why = f"{what}: no process holds {shown(answer.held)}; look for a mount namespace that has no processes"
     return Obstacle(what, why, [])
 
 

@@ -68,7 +68,7 @@ def _ask(agent: Agent) -> bytes:
     except (CantRun, NotAsked) as error:
         raise MetadataError(str(error)) from error
     if answer.code != SUCCESS:
-        raise MetadataError(f"asked for its meta-data it says: {explain(answer.code, answer.output)}")
+        raise MetadataError(f"its meta-data action failed: {explain(answer.code, answer.output)}")
     return answer.stdout
 
 
@@ -170,7 +170,7 @@ def thorough(agent: Agent, parameters: Mapping[str, str], promotable: bool) -> I
     except OSError:
         return
     except MetadataError as error:
-        yield "agent", f"{agent}: {error}", "an agent that can tell what it is"
+        yield "agent", f"{agent}: {error}", "an agent with a working meta-data action"
         return
     for name in parameters:
         parameter = told.parameters.get(name)
@@ -181,7 +181,7 @@ def thorough(agent: Agent, parameters: Mapping[str, str], promotable: bool) -> I
 
 
 def _validated(agent: Agent, parameters: Mapping[str, str], meta: Mapping[str, str]) -> Iterable[Fact]:
-    allowed = "parameters and a machine of which its validate-all approves"
+    allowed = "parameters that pass the agent's validate-all on this machine"
     try:
         answer = _run(agent, "validate-all", parameters, meta, VALIDATION_PATIENCE)
     except TimeoutError:

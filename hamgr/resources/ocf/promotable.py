@@ -47,7 +47,7 @@ def _good(score: int | None) -> bool:
 def _report_a_fault(step: asyncio.Task[None]) -> None:
     """A fault of ours in the background is told, and the next look is taken all the same."""
     if not step.cancelled() and (fault := step.exception()) is not None:
-        log.error("looking after a promotable resource broke", exc_info=fault)
+        log.error("monitoring a promotable resource failed", exc_info=fault)
 
 
 PROMOTED = frozenset({RUNNING_PROMOTED, DEGRADED_PROMOTED})
@@ -153,7 +153,7 @@ class Promotable:
                 await self._change("demote")
                 self._calls.role = "running"
             except ResourceError as error:
-                log.warning("%s: %s; it is stopped as a whole", self._config.name, error)
+                log.warning("%s: %s; hamgr stops the agent instead", self._config.name, error)
                 await self._stop(f"{said}; {error}")
 
     async def end(self) -> None:
@@ -294,7 +294,7 @@ class Promotable:
         if code != NOT_RUNNING and not await self._calls.nothing_can_run(code):
             async with asyncio.timeout(self._config.stop_timeout):
                 await self._stop(said)
-            self._note(f"{said}; it was stopped, and is started again")
+            self._note(f"{said}; hamgr stopped it and starts it again")
         self._starting = True
         async with asyncio.timeout(self._config.start_timeout):
             await self._start(NOT_RUNNING, said)

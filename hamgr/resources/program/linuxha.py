@@ -180,7 +180,7 @@ class LinuxHaScript:
             return ResourceStatus.STOPPED
         mark = await asyncio.to_thread(self._mark.read)
         if mark not in ("", STARTED):
-            self.reason = f"a start of {self._shown} did not come to its end, and the script has no status"
+            self.reason = f"a start of {self._shown} did not finish, and the script has no status"
             return ResourceStatus.FAILED
         return ResourceStatus.RUNNING
 

@@ -147,7 +147,7 @@ class ForegroundProgram:
             return ResourceStatus.RUNNING
         self.reason = await self._how_it_ended()
         if left := await self._left(main):
-            self.reason += f"; of its children there are left: {', '.join(map(str, left))}"
+            self.reason += f"; these children still run: {', '.join(map(str, left))}"
             return ResourceStatus.FAILED
         return ResourceStatus.STOPPED
 
@@ -197,7 +197,7 @@ class ForegroundProgram:
                     send(process, signal.SIGKILL)
                 if clock() >= begun + self._patience:
                     raise ResourceError(
-                        f"{', '.join(map(str, left))} was killed, but hangs in the kernel: see its disk"
+                        f"{', '.join(map(str, left))} was killed, but hangs in the kernel: check its disk"
                     )
                 await asyncio.sleep(PAUSE)
                 left = await self._left(main)

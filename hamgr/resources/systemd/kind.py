@@ -106,7 +106,7 @@ def _warnings_here(options: Mapping[str, OptionValue]) -> Iterable[tuple[str, st
     if name != wanted:
         yield (
             "unit",
-            f'{wanted} is another name of {name}, and may be gone when that is disabled; write unit = "{name}"',
+            f'{wanted} is an alias of {name}, and may vanish when that unit is disabled; write unit = "{name}"',
         )
     if shown.get("UnitFileState") in ENABLED:
         yield (
@@ -124,7 +124,7 @@ def _warnings_here(options: Mapping[str, OptionValue]) -> Iterable[tuple[str, st
         yield (
             "unit",
             f"{endless} may take for ever to stop (TimeoutStopSec=infinity): after {most}, or its stop_timeout, this "
-            "node is fenced for it; give it a time with `systemctl edit`",
+            "node is fenced for it; set a limit with `systemctl edit`",
         )
     if missing := missing_program(options):
         yield "unit", missing
@@ -132,7 +132,7 @@ def _warnings_here(options: Mapping[str, OptionValue]) -> Iterable[tuple[str, st
     if programs == {"true"} and not shown.get("ConsistsOf"):
         yield (
             "unit",
-            f"{name} does nothing itself, and no unit of this machine is a part of it; name the one that works, "
+            f"{name} does nothing itself, and no unit of this machine is a part of it; name the real service, "
             f'such as "{name.rpartition(".")[0]}@NAME"',
         )
 

@@ -91,7 +91,7 @@ class Systemd:
             names = [now.unit.name, *now.whole.lasting]
             await self._follow(now)
         except ResourceError as error:
-            log.warning("systemd unit %s: %s; it is looked for again at the start", self._name, error)
+            log.warning("systemd unit %s: %s; hamgr looks again when the group starts", self._name, error)
             units.unsure = True
         units.ours.update(names)
         for name in names:
@@ -161,7 +161,7 @@ class Systemd:
             async with asyncio.timeout(WITHDRAW):
                 await units.order("StopUnit", before.name, "replace")
         except (TimeoutError, CallFailed, ResourceError) as error:
-            log.warning("systemd unit %s: can't withdraw its start: %s", self._name, error)
+            log.warning("systemd unit %s: can't cancel its start: %s", self._name, error)
 
     async def stop(self) -> None:
         units = self._joined()
@@ -215,7 +215,7 @@ class Systemd:
             self.reason = f"{unit.name} is {unit.active} ({unit.sub})"
             return ResourceStatus.FAILED
         if up := next((one for one in now.all if one.active not in DOWN or one.job_type in COMING), None):
-            self.reason = f"{unit.name} is {unit.active}, but {up.name}, which works for it, is {up.active} ({up.sub})"
+            self.reason = f"{unit.name} is {unit.active}, but {up.name}, which belongs to it, is {up.active} ({up.sub})"
             return ResourceStatus.FAILED
         if left := await self._left(now):
             self.reason = left
@@ -258,7 +258,7 @@ class Systemd:
         for unit in now.gone:
             if unit.job_type not in COMING:
                 why = await self._why(unit)
-                return f"{unit.name}, which works for {now.unit.name}, is {unit.active}{f': {why}' if why else ''}"
+                return f"{unit.name}, which belongs to {now.unit.name}, is {unit.active}{f': {why}' if why else ''}"
         return ""
 
     async def _left(self, now: Sight) -> str:

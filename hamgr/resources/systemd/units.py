@@ -109,7 +109,7 @@ class Units:
         try:
             (rows,) = await self._ask(MANAGER, "ListUnitsByNames", "as", list(names))
         except CallFailed as error:
-            raise ResourceError(f"systemd can't tell of {', '.join(names)}: {error}") from error
+            raise ResourceError(f"systemd can't report the state of {', '.join(names)}: {error}") from error
         return [Unit(row[0], row[2], row[3], row[4], row[6], row[8], row[9]) for row in rows]
 
     async def find(self, name: str) -> Unit:
@@ -141,7 +141,7 @@ class Units:
         try:
             (found,) = await self._ask(properties, "GetAll", "s", f"{NAME}.Unit")
         except CallFailed as error:
-            raise ResourceError(f"systemd can't tell of {unit.name}: {error}") from error
+            raise ResourceError(f"systemd can't report the state of {unit.name}: {error}") from error
         return {key: value for key, (_signature, value) in found.items()}
 
     async def of(self, unit: Unit, interface: str, key: str) -> Any:
@@ -375,11 +375,11 @@ async def remove_strays(places: Places | None = None) -> None:
             file.unlink(missing_ok=True)
             with contextlib.suppress(OSError):  # others may have put something there, too
                 file.parent.rmdir()
-            log.info("systemd unit %s is not hamgrd's: %s is removed", file.parent.name.removesuffix(".d"), file)
+            log.info("systemd unit %s is in no group: removing %s", file.parent.name.removesuffix(".d"), file)
         if strays:
             units.reload_soon()
             await units.reloaded()
     except (OSError, CallFailed, ResourceError) as error:
-        log.warning("what hamgrd once added to units of systemd can't be removed: %s", error)
+        log.warning("can't remove hamgrd's old systemd drop-in files: %s", error)
     finally:
         await leave(units)

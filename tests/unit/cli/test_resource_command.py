@@ -144,7 +144,7 @@ def test_what_runs_is_not_touched(machine: Machine) -> None:
     (machine.here / "web.on").touch()
     done = machine.check("web", "--node", "a", "--yes")
     assert done.returncode == 1
-    assert "not finished: web says that it runs, and nothing was started" in done.stdout
+    assert "not finished: web says that it runs before any start" in done.stdout
     assert machine.running == ["web.on"]
 
 

@@ -67,7 +67,7 @@ async def test_a_good_service_breaks_nothing_and_is_asked_everything_twice(servi
 @pytest.mark.parametrize(
     ("part", "script", "rules"),
     [
-        ("start", "[ ! -e $on ] || exit 1; touch $on", ["start: a start of what is started already must succeed"]),
+        ("start", "[ ! -e $on ] || exit 1; touch $on", ["start: a start must succeed when the service already runs"]),
         ("status", "[ -e $on ] || exit 4", ["status: while it is stopped, status must say so"] * 5),
         ("status", "[ -e $on ] && exit 4; exit 3", ["status: while it is started, status must say that it runs"] * 3),
         (
@@ -75,14 +75,14 @@ async def test_a_good_service_breaks_nothing_and_is_asked_everything_twice(servi
             "true",
             [
                 part
-                for rest in ("must succeed", "of what", "must succeed")
+                for rest in ("must succeed", "must succeed when", "must succeed")
                 for part in (f"stop: a stop {rest}", "status: while it is stopped, status must say so")
             ],
         ),
         (
             "start",
             "touch $on; sleep 3 & exit 0",
-            ["start: what it leaves in the background must not hold its output"] * 3,
+            ["start: its background processes must not keep its output open"] * 3,
         ),
     ],
 )
@@ -145,13 +145,13 @@ async def test_objections_are_asked_for_when_what_comes_before_is_started(servic
     web = Tried(web.config, web.resource, False, objections)
     assert said(await tried(service("disk"), web)) == []
     assert said(await tried(web)) == [
-        "web options: its options must suit this machine, once what comes before it is started"
+        "web options: its options must be valid on this machine after the earlier resources have started"
     ]
 
 
 async def test_what_runs_already_is_not_touched(service: Service, tmp_path: Path) -> None:
     (tmp_path / "web.on").touch()
-    with pytest.raises(Halted, match="web says that it runs, and nothing was started; if it does, stop it first"):
+    with pytest.raises(Halted, match=r"web says that it runs before any start\. If it does run, stop it first"):
         await tried(service("disk"), service("web"))
     assert (tmp_path / "web.on").exists()
 

@@ -168,7 +168,7 @@ async def test_a_stop_after_which_it_runs_has_failed(service: Make, kind: str) -
     one = made.life()
     await one.prepare()
     made.script.write_text("#!/bin/sh\necho running")
-    with pytest.raises(ResourceError, match="its stop said that it was done, but its status still says that it runs"):
+    with pytest.raises(ResourceError, match="its stop succeeded, but its status still says that it runs"):
         await one.stop()
 
 

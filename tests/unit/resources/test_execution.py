@@ -231,7 +231,7 @@ async def test_what_can_not_be_run_is_said_with_the_reason(tmp_path: Path) -> No
     empty.touch(0o755)
     assert await reason(empty) == "it is empty"
     os.mkfifo(tmp_path / "fifo", 0o755)
-    assert await reason(tmp_path / "fifo") == "Permission denied: it is no regular file"
+    assert await reason(tmp_path / "fifo") == "Permission denied: it is not a regular file"
     with pytest.raises(CantRun, match="Argument list too long"):
         await run([str(plain), "x" * 200_000])
     assert open_descriptors() == before

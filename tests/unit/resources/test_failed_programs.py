@@ -190,7 +190,7 @@ async def test_a_start_that_outlives_its_hamgrd_is_ended_by_the_next(tmp_path: P
     if first == "status":
         assert await made.resource.status() is ResourceStatus.FAILED
         assert isinstance(made.resource, Explaining)
-        assert "a start that an earlier hamgrd began is still on its way: script (pid " in made.resource.reason
+        assert "a start that an earlier hamgrd began is still running: script (pid " in made.resource.reason
     if first == "start":
         await made.resource.start()
         assert await made.resource.status() is ResourceStatus.RUNNING

@@ -55,7 +55,7 @@ def test_nothing_is_started_beside_another_machine(net: Net, address: str) -> No
     said = net.vip("a", address, "start", "news", "status")
     text = f"another machine has {plain(address)} on eth0: {net.mac('client')}"
     assert said[0] == f"error: {text}"
-    assert said[1].startswith(f"address-conflict: {text}. Nothing is started beside it: ")
+    assert said[1].startswith(f"address-conflict: {text}. The group does not start. ")
     assert "`hamgr cleanup web`" in said[1]
     assert said[2] == "stopped"
     assert net.places("a", plain(address)) == []
@@ -67,7 +67,7 @@ def test_it_is_taken_all_the_same_when_the_configuration_says_so(net: Net, addre
     said = net.vip("a", address, "start", "news", "status", conflict="alert")
     assert said[0] == "done"
     assert said[1].startswith(
-        f"address-conflict: another machine has {plain(address)} on eth0: {net.mac('client')}. It is taken all the same"
+        f"address-conflict: another machine has {plain(address)} on eth0: {net.mac('client')}. hamgr starts anyway"
     )
     assert said[2] == "running"
 

@@ -251,7 +251,7 @@ async def test_a_disk_that_does_not_answer_is_in_doubt_only_where_it_was_mounted
     assert await fs.status() is STOPPED, "a reserve node keeps its power"
     await fs.stop()
     await fs.start()
-    with pytest.raises(ResourceError, match=r"nobody can tell whether it is free: .* does not answer within"):
+    with pytest.raises(ResourceError, match=r"hamgr can't tell whether it is free: .* does not answer within"):
         await fs.stop()
     assert await disk.resource().status() is FAILED, "after a restart of hamgrd, too"
     monkeypatch.setattr(exclusive, "ASK", answering)

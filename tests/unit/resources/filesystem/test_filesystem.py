@@ -235,7 +235,7 @@ async def test_a_directory_that_is_missing_is_made(disk: Disk) -> None:
 @needs_disk
 async def test_what_is_missing_is_named(disk: Disk, tmp_path: Path) -> None:
     (tmp_path / "file").touch()
-    with pytest.raises(ResourceError, match=f"{tmp_path}/file can't be made as a directory: File exists"):
+    with pytest.raises(ResourceError, match=f"{tmp_path}/file can't be created as a directory: File exists"):
         await disk.resource(directory=f"{tmp_path}/file").start()
     with pytest.raises(ResourceError, match="/dev/hamgr/none is not here: is the disk attached"):
         await disk.resource(device="/dev/hamgr/none").start()
@@ -336,5 +336,5 @@ def test_a_name_alone_is_no_disk() -> None:
 def test_what_this_machine_lacks_is_told_before_the_start(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     facts = list(RESOURCE_KINDS["filesystem"].problems_here({"device": "/dev/x", "directory": f"{tmp_path}/file"}))
-    assert facts == [("directory", f'"{tmp_path}/file", which is none', "a directory, or nothing there yet")]
+    assert facts == [("directory", f'"{tmp_path}/file", which is not a directory', "a directory, or nothing there yet")]
     assert not list(RESOURCE_KINDS["filesystem"].problems_here({"device": "/dev/x", "directory": f"{tmp_path}/none"}))

@@ -198,7 +198,7 @@ def test_meta_data_that_can_not_be_read_is_told_to_who_asks(agent: Agent, config
     (found,) = examined(config())
     assert found == (
         "agent: found ocf:test:db: its meta-data is no XML: line 1: syntax error,"
-        " allowed an agent that can tell what it is"
+        " allowed an agent with a working meta-data action"
     )
 
 

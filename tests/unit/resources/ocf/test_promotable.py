@@ -233,7 +233,7 @@ async def test_one_that_fails_unpromoted_is_stopped_and_started_again(make: Make
     machine.break_("monitor", "[ -e $here/stopped ] || exit 1")
     machine.break_("stop", "touch $here/stopped")
     assert (await machine.called("start"))[:2] == ["stop", "start"]
-    assert machine.told == ["db: ocf:test:db monitor: failed (1); it was stopped, and is started again"]
+    assert machine.told == ["db: ocf:test:db monitor: failed (1); hamgr stopped it and starts it again"]
 
 
 async def test_what_runs_promoted_is_adopted(make: Make, machine: Machine) -> None:

@@ -147,9 +147,9 @@ async def test_children_that_are_left_are_a_failure_and_go_at_the_stop(program: 
     await until(lambda: not alive(pid(tmp_path)))
     assert await service.status() is FAILED
     assert service.reason.endswith(
-        f"was killed by SIGKILL; of its children there are left: sleep (pid {pid(tmp_path, 'child')})"
+        f"was killed by SIGKILL; these children still run: sleep (pid {pid(tmp_path, 'child')})"
     )
-    with pytest.raises(ResourceError, match="of its children there are left"):
+    with pytest.raises(ResourceError, match="these children still run"):
         await service.start()
     await service.stop()
     assert not alive(pid(tmp_path, "child"))

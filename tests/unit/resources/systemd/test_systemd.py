@@ -449,7 +449,7 @@ unit = "{unit}"
         ("atboot", 0, "unit: warning: atboot.service is enabled: it starts at boot on every node"),
         ("door.socket", 0, ""),
         ("byclock", 0, "unit: warning: byclock.service is started by byclock.timer too, even after hamgrd stopped it"),
-        ("alias", 0, "unit: warning: alias.service is another name of named.service, and may be gone"),
+        ("alias", 0, "unit: warning: alias.service is an alias of named.service, and may vanish"),
         ("empty", 0, "unit: warning: empty.service does nothing itself, and no unit of this machine is a part of it"),
         ("umbrella", 0, ""),
     ],
