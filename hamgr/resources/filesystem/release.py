@@ -10,7 +10,7 @@ import contextlib
 import os
 import sys
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from hamgr.core.effects import Kind
@@ -50,6 +50,7 @@ class Release:
     force: bool
     patience: float
     had: bool = False
+    _held: frozenset[Number] = frozenset()
     _disks: set[Number] = field(default_factory=set)
 
     async def run(self) -> None:
@@ -84,6 +85,8 @@ class Release:
         """Nothing is mounted any more, as far as this namespace shows."""
         # One that was never mounted here owes no answer.
         answer = await is_free(seen, self._disks, left if self.had else min(left, ANSWER_WAIT), self.asking)
+        # A disk that was just seen in use does owe one: the last question has little time, and may get none.
+        self.had = self.had or bool(answer.held)
         if self._disks and answer.free:
             return None
         if answer.held and (layers := layered_on(seen.mounts, seen.directory)):
@@ -99,7 +102,8 @@ class Release:
             answer = await is_free(seen, self._disks, left, self.asking)
         if answer.free or (not answer.held and not copies and not self.had):
             return None
-        return await asyncio.to_thread(who_has, seen, self._disks, answer)
+        self._held = answer.held or self._held
+        return await asyncio.to_thread(who_has, seen, self._disks, replace(answer, held=self._held))
 
     async def _unmount_there(self, process: Process, mounts: list[Mount]) -> Obstacle | None:
         """In a namespace that keeps its own mounts, as a container's."""

@@ -208,6 +208,16 @@ async def test_a_disk_that_is_swap_space(disk: Disk) -> None:
     assert await fs.status() is STOPPED
 
 
+async def test_a_disk_that_was_seen_in_use_is_not_free_when_the_next_question_times_out(
+    disk: Disk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ask, seconds = exclusive.ask, iter([60.0])
+    monkeypatch.setattr(exclusive, "ask", lambda disks, path, _, asking: ask(disks, path, next(seconds, 0.0), asking))
+    disk.user(f"import os; os.open({disk.device!r}, os.O_RDONLY | os.O_EXCL)")
+    with pytest.raises(ResourceError, match="in use"):
+        await disk.resource(stop_timeout=2.0, force_unmount=False).stop()
+
+
 async def test_a_btrfs_of_two_disks_named_by_either(disk: Disk, tmp_path: Path) -> None:
     if shutil.which("mkfs.btrfs") is None:
         pytest.skip("needs mkfs.btrfs: apt-get install btrfs-progs")
