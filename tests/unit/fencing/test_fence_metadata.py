@@ -100,8 +100,8 @@ def test_a_wrong_secret_is_not_shown() -> None:
     ("xml", "reason"),
     [
         ("", "it prints no metadata"),
-        ("Usage: fence_x", "is no XML: line 1"),
-        (XML[:400], "is no XML"),
+        ("Usage: fence_x", "is not valid XML: line 1"),
+        (XML[:400], "is not valid XML"),
         ("<html><actions><action name='off'/></actions></html>", "no <resource-agent> around it"),
         ("<resource-agent name='x'/>", "names no actions"),
         ("<resource-agent>" + "<a>" * DEEPEST + "</a>" * DEEPEST + "</resource-agent>", "deep"),
@@ -109,7 +109,7 @@ def test_a_wrong_secret_is_not_shown() -> None:
         ('<!DOCTYPE x [<!ENTITY a "aaaaaaaa">]><resource-agent>&a;</resource-agent>', "declares entities"),
         ('<!DOCTYPE x [<!ENTITY a SYSTEM "file:///etc/shadow">]><resource-agent>&a;</resource-agent>', "entities"),
         ('<!DOCTYPE x [<!ENTITY % a SYSTEM "file:///etc/shadow"> %a;]><resource-agent/>', "entities"),
-        ("<resource-agent>\0</resource-agent>", "is no XML"),
+        ("<resource-agent>\0</resource-agent>", "is not valid XML"),
         ("<resource-agent>\udce4</resource-agent>", "names no actions"),
     ],
 )

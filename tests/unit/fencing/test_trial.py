@@ -155,7 +155,7 @@ async def test_two_readings_that_differ_are_not_believed(tmp_path: Path) -> None
 @pytest.mark.parametrize(
     ("metadata", "verdict", "said"),
     [
-        ("no XML", Verdict.FAILED, "is no XML"),
+        ("no XML", Verdict.FAILED, "is not valid XML"),
         ('<!DOCTYPE r [<!ENTITY a "b">]><r/>', Verdict.FAILED, "entities"),
         ("<resource-agent><actions/></resource-agent>", Verdict.FAILED, "names no actions"),
         (XML.replace('name="off"', 'name="on"').format(more=""), Verdict.FAILED, "no action off"),

@@ -180,8 +180,8 @@ def test_check_tells_of_time_outs_that_are_shorter_than_the_agent_needs(agent: A
         return {warning.key.partition(".resource.ocf.")[2]: warning.text for warning in found}
 
     told = warned('start_timeout = "20s"\nstop_timeout = "9s"')
-    assert told["start_timeout"].startswith("20s, and ocf may need 2min")
-    assert told["stop_timeout"].startswith("9s, and ocf may need 100s")
+    assert told["start_timeout"].startswith("the limit is 20s, but the settings of ocf allow it 2min")
+    assert told["stop_timeout"].startswith("the limit is 9s, but the settings of ocf allow it 100s")
     assert not {"start_timeout", "stop_timeout"} & {*warned("")}
 
 
@@ -197,7 +197,7 @@ def test_meta_data_that_can_not_be_read_is_told_to_who_asks(agent: Agent, config
     agent(metadata="usage: db start|stop")
     (found,) = examined(config())
     assert found == (
-        "agent: found ocf:test:db: its meta-data is no XML: line 1: syntax error,"
+        "agent: found ocf:test:db: its meta-data is not valid XML: line 1: syntax error,"
         " allowed an agent with a working meta-data action"
     )
 

@@ -73,9 +73,12 @@ BOMB = b"""<?xml version="1.0"?>
     ("xml", "message"),
     [
         (b"", "it prints no meta-data"),
-        (b"usage: agent start|stop", "its meta-data is no XML: line 1: syntax error"),
-        (WHOLE[:90], "its meta-data is no XML: line 3: unclosed token"),
-        (b"<resource-agent>\xff</resource-agent>", "its meta-data is no XML: line 1: not well-formed (invalid token)"),
+        (b"usage: agent start|stop", "its meta-data is not valid XML: line 1: syntax error"),
+        (WHOLE[:90], "its meta-data is not valid XML: line 3: unclosed token"),
+        (
+            b"<resource-agent>\xff</resource-agent>",
+            "its meta-data is not valid XML: line 1: not well-formed (invalid token)",
+        ),
         (b"<html/>", "its meta-data has no <resource-agent> around it"),
         (BOMB, "its meta-data declares entities, which are not allowed"),
         (b"<resource-agent>" + b"<a>" * 10000, "its meta-data has elements more than 32 deep"),
