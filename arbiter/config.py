@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -132,7 +133,7 @@ def host_of(listen: str) -> str:
     return listen.rpartition(":")[0].strip("[]")
 
 
-def load_all_keys(config: ArbiterConfig) -> dict[str, Keys]:
+def load_all_keys(config: ArbiterConfig, load_file: Callable[[Path], Keys] = load_keys) -> dict[str, Keys]:
     """The keys of every cluster. Raises ConfigError that names each file that can't be used, those for etcd too."""
     keys: dict[str, Keys] = {}
     problems: list[Problem] = []
@@ -142,7 +143,7 @@ def load_all_keys(config: ArbiterConfig) -> dict[str, Keys]:
         problems += credentials.problems(config.etcd, config.path)
     for cluster, path in config.key_files.items():
         try:
-            keys[cluster] = load_keys(path)
+            keys[cluster] = load_file(path)
         except KeyFileError as error:
             problems.append(Problem(config.path, f"cluster.{cluster}.key_file", error.found, error.allowed))
     if problems:

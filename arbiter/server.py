@@ -9,7 +9,7 @@ import os
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -19,11 +19,15 @@ from arbiter.stores import has_registry, registry_of
 from arbiter.votes.store import StoreError
 from hamgr import __version__
 from hamgr.config.problems import ConfigError
+from hamgr.links.keys import Keys, load_keys
 from hamgr.machine import arguments
 from hamgr.machine.entry_point import run_command
 from hamgr.state.explanations import ExplanationsError
 
 DONE, FAILED, USAGE = 0, 1, 2
+
+SERVICE_USER = "hamgr-arbiter"
+"""`User=` of the systemd unit."""
 
 OVERDUE = 0.2
 """The last part of a certificate's validity: it should have been renewed by then, when a third was left."""
@@ -31,7 +35,7 @@ OVERDUE = 0.2
 
 def _check(config: ArbiterConfig) -> int:
     """Raises ConfigError, RegistryError."""
-    load_all_keys(config)
+    load_all_keys(config, _load_keys_of_the_service)
     roll = Roll()
     if has_registry(config):
         registry = registry_of(config)
@@ -44,6 +48,15 @@ def _check(config: ArbiterConfig) -> int:
     count = len(config.key_files)
     print(f"{config.path}: good, {count} cluster(s) with a key file, {len(roll.clusters)} enrolled")
     return DONE
+
+
+def _load_keys_of_the_service(path: Path) -> Keys:
+    """Root runs the check, but the service needs the file to belong to its own user. Raises KeyFileError."""
+    owner = None
+    with suppress(OSError, KeyError):  # `load_keys` reports a missing file, and an owner without a name
+        if path.owner() == SERVICE_USER:
+            owner = path.stat().st_uid
+    return load_keys(path, owner)
 
 
 def _warnings(config: ArbiterConfig, roll: Roll) -> Iterator[str]:

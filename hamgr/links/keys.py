@@ -49,9 +49,9 @@ class Keys:
         return f"key {self.active} ({self.keys[self.active].method.value}) seals{also}"
 
 
-def load_keys(path: Path) -> Keys:
-    """Read the key file of this daemon. Raises KeyFileError."""
-    keys = parse_keys(path, read_private(path, os.geteuid()))
+def load_keys(path: Path, owner: int | None = None) -> Keys:
+    """Read the key file of a daemon that runs as `owner`, or as this process does. Raises KeyFileError."""
+    keys = parse_keys(path, read_private(path, os.geteuid() if owner is None else owner))
     for key in keys.keys.values():
         _check_available(path, key.method)
     return keys
