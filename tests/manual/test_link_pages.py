@@ -57,7 +57,9 @@ def _start_with_a_key_file(site: Machines) -> None:
     steps = Reader("docs/arbiter.md", "Use a key file instead of enrolment")
     text = merged(WITHOUT_ARBITER, steps.toml("Use a key file instead of enrolment", 1))
     install(site, text)
-    for part in ("scp", "key_file", "restart"):
+    for part in ("scp", "key_file", "enable"):
         steps.step(site, containing=part, on="arbiter")
+    refusal = site.arbiter.run("chown nobody /etc/hamgr/office.key; hamgr-arbiter check", code=2)
+    assert "office.key: owner" in refusal
     start(site, text)
     wait_for_its_vote(site)
