@@ -121,6 +121,8 @@ class Leadership:
         while lives:
             await asyncio.sleep(self._etcd.config.lease / 4)
             try:
+                # etcd renews a lease for anybody. A leader that may not read would keep the others from serving.
+                await self._etcd.get(self._etcd.prefix)
                 lives = await self._etcd.refresh(self._lease)
             except StoreError as error:
                 log.debug("can't renew the lease in etcd: %s", error)

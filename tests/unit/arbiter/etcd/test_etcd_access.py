@@ -19,6 +19,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from etcds import NEEDS_ETCD, EtcdCluster, Tls, etcd, free_ports
 
+from arbiter.config import load
+from arbiter.etcd.client import Etcd
+from arbiter.etcd.leadership import Leadership
 from hamgr.links.issuing import certificate_for, named, new_authority, new_secret, private_pem, public_pem
 from hamgr.links.keyfile import write_key_file
 from hamgr.machine.files import write_private
@@ -187,6 +190,24 @@ async def test_votes_are_kept_by_a_user_with_a_certificate_and_not_while_etcd_do
             await office.refused(f"etcd rejects user hamgr with the password in {guarded.password}")
             write_private(guarded.password, f"{password}\n")
             await office.voted()
+
+
+async def test_an_arbiter_that_loses_its_permission_loses_the_lead(guarded: Guarded) -> None:
+    config = load(guarded.config(lease="2s", timeout="10s")).etcd
+    assert config is not None
+    client = Etcd(config)
+    leadership = Leadership(client)
+    key = leadership.key("depot").decode()
+    assert (await leadership.of("depot")).address == ""
+    guarded.etcd.ctl("user", "revoke-role", "hamgr", "arbiters")
+    try:
+        async with asyncio.timeout(DEADLINE):
+            while (await asyncio.to_thread(guarded.etcd.ctl, "get", key)).stdout:  # noqa: ASYNC110
+                await asyncio.sleep(0.2)
+    finally:
+        guarded.etcd.ctl("user", "grant-role", "hamgr", "arbiters")
+        await leadership.close()
+        await client.close()
 
 
 def new_password(guarded: Guarded, password: str) -> None:
