@@ -10,8 +10,8 @@ from hamgr.lab.lab import Lab
 from hamgr.lab.watch import Prober
 
 FAST = {"keepalive": "100ms", "warntime": "300ms", "deadtime": "600ms", "lease": "1500ms", "initdead": "2s"}
-README = {"keepalive": "200ms", "warntime": "1s", "deadtime": "2s", "lease": "6s", "initdead": "6s"}
-"""The times of the README."""
+ORDINARY = {"keepalive": "200ms", "warntime": "1s", "deadtime": "2s", "lease": "6s", "initdead": "6s"}
+"""Times as users choose them."""
 
 
 class BrokenPromise(AssertionError):

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable, Iterator
 
 import pytest
-from clusters import README, kinds, runs, watched
+from clusters import ORDINARY, kinds, runs, watched
 
 from hamgr.lab.lab import Lab
 
@@ -43,7 +43,7 @@ def lives(cluster: Lab) -> int:
 
 
 def test_a_daemon_that_crashes_keeps_its_machine_and_its_groups(lab: Callable[..., Lab], busy: None) -> None:
-    cluster = lab(**README)
+    cluster = lab(**ORDINARY)
     cluster.wait(runs(cluster, web="a"), 60, "the group to be started")
     owner, before = cluster.node("a"), len(kinds(cluster, "b"))
     with watched(cluster) as prober:

@@ -6,7 +6,7 @@ import time
 
 import own_systemd
 import pytest
-from clusters import README, kinds, runs
+from clusters import ORDINARY, kinds, runs
 from conftest import LabFactory
 from test_config_push import hamgr
 
@@ -33,7 +33,7 @@ unit = "db"
 
 
 def test_a_standby_waits_for_a_unit_as_long_as_systemd_does(no_control_groups: None, lab: LabFactory) -> None:
-    cluster = lab(**README, groups=GROUP, boot=own_systemd.BOOT, scripts=own_systemd.scripts(UNIT))
+    cluster = lab(**ORDINARY, groups=GROUP, boot=own_systemd.BOOT, scripts=own_systemd.scripts(UNIT))
     cluster.wait(runs(cluster, db="a"), 60, "db to run on a")
     began = time.monotonic()
     asked = hamgr(cluster, "b", "standby", "a")

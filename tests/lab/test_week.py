@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 import own_systemd
 import pytest
-from clusters import README, kinds, runs, watched
+from clusters import ORDINARY, kinds, runs, watched
 from conftest import LabFactory
 from test_config_push import config_of, hamgr, push, settled
 
@@ -186,7 +186,7 @@ def test_a_week_fences_only_whom_the_administrator_names(
 ) -> None:
     scripts = own_systemd.scripts(f"cat >site.service <<X\n[Unit]\nDefaultDependencies=no\n{SITE}X")
     scripts |= {"shop": LSB, "mail": LSB, "worker": LSB, "backup": CANT_TELL}
-    cluster = lab(**README, own_file=True, groups=GROUPS, boot=BOOT, scripts=scripts, shared_disk="8M")
+    cluster = lab(**ORDINARY, own_file=True, groups=GROUPS, boot=BOOT, scripts=scripts, shared_disk="8M")
     all_at_home(cluster)
     with watched(cluster):
         for day in (

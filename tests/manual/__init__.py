@@ -14,7 +14,7 @@ The test fails if it leaves out a block of these sections. `test_pages.py` fails
 conftest.py     the fixtures: `page`, `office`, `machine` and `machines`
 reader.py       runs blocks: placeholders, prompts, failures, Ctrl-C
 machines.py     fresh machines: commands, files, power
-office.py       the README's cluster on them
+office.py       the manual's cluster on them
 pages.py        finds the blocks of a page
 exceptions.py   the blocks that cannot run here
 """

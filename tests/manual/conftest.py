@@ -37,7 +37,7 @@ def machine(machines: Callable[..., Machines]) -> Machines:
 
 @pytest.fixture(scope="module")
 def office() -> Iterator[Machines]:
-    """The README's cluster: a, b and the arbiter, with the group web on a. The tests of a module share it."""
+    """The manual's cluster: a, b and the arbiter, with the group web on a. The tests of a module share it."""
     needs("nginx")
     with Machines() as site:
         start(site)

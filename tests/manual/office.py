@@ -1,4 +1,4 @@
-"""The README's cluster `office` on fresh machines, at the default paths, with times for a busy machine.
+"""The manual's cluster `office` on fresh machines, at the default paths, with times for a busy machine.
 
 site = machines(nodes=3, shared_disk="64M")
 start(site, merged(configuration("abc"), page.toml("A disk as a link")))

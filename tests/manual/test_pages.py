@@ -100,3 +100,9 @@ def test_each_exception_names_one_block() -> None:
     for name, text, _ in CANNOT_RUN:
         found = [str(block) for block in Page(name).blocks() if text in block.text and block.language in RUN]
         assert len(found) == 1, f"{name}: {text!r}"
+
+
+def test_the_table_of_contents_lists_every_page() -> None:
+    contents = (ROOT / "docs/README.md").read_text()
+    names = [Path(page).name for page in PAGES if not page.endswith("README.md")]
+    assert [name for name in names if f"]({name})" not in contents] == []

@@ -1,4 +1,4 @@
-"""The smallest file that makes a cluster: what the README promises to an administrator with nginx and two machines."""
+"""The smallest file that makes a cluster: what the manual promises to an administrator with nginx and two machines."""
 
 from __future__ import annotations
 

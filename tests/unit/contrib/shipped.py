@@ -1,4 +1,4 @@
-"""A machine with a real systemd, where hamgr is installed as the README says: its programs, and its units unchanged."""
+"""A machine with a real systemd, where hamgr is installed as the manual says: its programs, and its units unchanged."""
 
 from __future__ import annotations
 
