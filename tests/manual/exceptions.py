@@ -6,7 +6,6 @@ from manual.pages import RUN, Block
 
 CANNOT_RUN: list[tuple[str, str, str]] = [
     # The page, a piece of the block's text, the reason.
-    ("README.md", "make test", "it runs these tests; tests/lab runs the demo"),
     ("docs/recipes.md", "drbdadm primary", "needs the kernel module of DRBD"),
     ("docs/drbd.md", "drbdadm primary --force", "needs the kernel module of DRBD"),
 ]

@@ -16,7 +16,7 @@ from hamgr.config.toml import load
 from hamgr.resources.kinds import RESOURCE_KINDS
 from manual.exceptions import CANNOT_RUN, must_run
 from manual.office import WEB, configuration, merged
-from manual.pages import LANGUAGES, PAGES, RUN, Block, Page
+from manual.pages import LANGUAGES, PAGES, ROOT, RUN, Block, Page
 
 LONGEST_CELL = 120
 ARBITER_KEYS = {"listen", "tls_listen", "join_listen", "state_dir", "limits", "enroll", "etcd"}
