@@ -23,7 +23,7 @@ from hamgr.machine import arguments
 from hamgr.machine.logs import log_to
 from hamgr.machine.start_priority import calm
 from hamgr.resources.kinds import RESOURCE_KINDS
-from hamgr.state.store import StoreError
+from hamgr.state.store import DATABASE, StoreError
 
 log = logging.getLogger("hamgr")
 
@@ -50,9 +50,7 @@ def hamgrd(argv: list[str] | None = None) -> int:
     options = parser.parse_args(argv)
     lines = log_to(sys.stderr, logging.DEBUG if options.debug else logging.INFO)
     try:
-        # A push also replaces a file that somebody has left half edited, and that does not load.
-        kept = kept_config(options.config)
-        node = _switched(Loaded(kept, this_node(kept, options.node))) if kept else ""
+        node = _switched_from_kept(options.config, options.node)
         if not node:
             loaded = _load(options.config, options.node)
             node = _switched(loaded)
@@ -94,6 +92,20 @@ def _load(path: Path, node: str) -> Loaded:
                 log.warning("waiting for the network: %s", error)
                 told = str(error)
             time.sleep(LOOK_AGAIN)
+
+
+def _switched_from_kept(path: Path, node: str) -> str:
+    """As `_switched`: a push also replaces a file that somebody has left half edited, and that does not load.
+
+    A refused push leaves the kept text behind, so it may describe a cluster that is long gone.
+    """
+    kept = kept_config(path)
+    if kept is None or not os.path.exists(kept.state_dir / DATABASE):
+        return ""
+    try:
+        return _switched(Loaded(kept, this_node(kept, node)))
+    except StoreError:
+        return ""  # if the error matters, the attempt with the file itself reports it
 
 
 def _switched(loaded: Loaded) -> str:
