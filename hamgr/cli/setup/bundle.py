@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import stat
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TypedDict
@@ -64,7 +65,10 @@ def unpack(bundle: Bundle, config: Config, progress: Progress) -> None:
 
 
 def _file(content: bytes, source: Path) -> File:
-    return {"content": base64.b64encode(content).decode(), "mode": source.stat().st_mode & 0o777}
+    # A closed directory may be all that protects a secret, and the new node's directories are open.
+    reachable = all(directory.stat().st_mode & stat.S_IXOTH for directory in source.resolve().parents)
+    mode = source.stat().st_mode & (0o777 if reachable else 0o700)
+    return {"content": base64.b64encode(content).decode(), "mode": mode}
 
 
 def _named(config: Config) -> Iterator[Path]:

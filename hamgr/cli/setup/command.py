@@ -42,6 +42,8 @@ def _check_options(args: argparse.Namespace) -> None:
     if config_path(args) != DEFAULT_CONFIG:
         raise WrongUsage(f"setup works only with {DEFAULT_CONFIG}. For Heartbeat's files, run `hamgr import` first")
     for task, names in _USELESS_WITH.items():
+        if getattr(args, task) == "":  # a script's unset variable must not create a new cluster
+            raise WrongUsage(f"--{task} has an empty value")
         if getattr(args, task) and (useless := given(args, *names)):
             raise WrongUsage(f"{useless[0]} can't be used with --{task}")
     file = args.token_file

@@ -131,7 +131,10 @@ class DeviceQuestions:
         if self._config.fence_devices:
             raise WrongUsage(f"{what} needs a password. Put it on every node, and add --fence-option {option}=FILE")
         if file := _last(self._password_files[device.node]):
-            self._password = read_password(Path(file))
+            try:
+                self._password = read_password(Path(file))
+            except OSError as error:  # without the file's name: people put the password itself there
+                raise WrongUsage(f"--fence-password-file: can't read the file for {what}: {error.strerror}") from None
         else:
             self._password = self._dialogue.password(f"Password of {what}", "--fence-password-file", self._password)
         if option == "password_file":
@@ -141,6 +144,7 @@ class DeviceQuestions:
         content = text.encode(errors="surrogateescape")
         path = self._place_for(content, device.name.partition("-")[0])
         self._progress.write(path, content, mode)
+        path.chmod(mode)  # the same file may have been there already
         return {option: str(path)}
 
     def _place_for(self, content: bytes, stem: str) -> Path:

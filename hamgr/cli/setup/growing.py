@@ -16,9 +16,10 @@ from hamgr.cli.setup.errors import Failed, WrongUsage
 from hamgr.cli.setup.progress import Progress
 from hamgr.cli.setup.starting import HEARING, show_status, status_at, wait_to_hear
 from hamgr.config import toml_text
-from hamgr.config.addresses import check_node_name
 from hamgr.config.change.edit import NewNode, with_node
 from hamgr.config.model import DEFAULT_CONFIG, Config
+from hamgr.config.portable import portable
+from hamgr.config.source import this_node
 from hamgr.config.toml import parse
 from hamgr.core.status import Status
 from hamgr.fencing.trial import Hearing
@@ -29,8 +30,8 @@ from hamgr.resources.kinds import RESOURCE_KINDS
 def add(args: argparse.Namespace, dialogue: Dialogue, progress: Progress) -> None:
     """The cluster changes only when the new machine is ready."""
     old = load(DEFAULT_CONFIG).config
-    me, name = _status(old).node, args.add
-    if allowed := check_node_name(name):
+    me, name = _status(old).node, this_node(old, args.add)
+    if allowed := questions.check_host_name(name):
         raise WrongUsage(f"--add: found {name!r}, allowed {allowed}")
     if name in old.spec.names:
         raise Failed(f"{name} is a node already. To set its machine up, run `hamgr setup --replace {name}`")
@@ -39,7 +40,7 @@ def add(args: argparse.Namespace, dialogue: Dialogue, progress: Progress) -> Non
     draft = parse(with_node(before, node).encode(), DEFAULT_CONFIG, RESOURCE_KINDS)
     (device,) = DeviceQuestions(dialogue, args, progress, draft, me).ask([name])
     text = with_node(before, replace(node, agent=device.agent, options=device.options)).encode()
-    config = parse(text, DEFAULT_CONFIG, RESOURCE_KINDS)
+    text, config = portable(text, DEFAULT_CONFIG, RESOURCE_KINDS)  # the same bytes as the push gives the others
 
     invitation = inviting.invitation_for(args, config, text, me, [name], args.arbiter or "")
     with inviting.published(args, config, invitation):
@@ -60,7 +61,8 @@ def add(args: argparse.Namespace, dialogue: Dialogue, progress: Progress) -> Non
 
 
 def replace_node(args: argparse.Namespace) -> None:
-    config, name = load(DEFAULT_CONFIG).config, args.replace
+    config = load(DEFAULT_CONFIG).config
+    name = this_node(config, args.replace)
     if name not in config.spec.names:
         raise WrongUsage(f"--replace: found {name!r}, allowed {', '.join(config.spec.names)}; a new node needs --add")
     status = _status(config)

@@ -43,7 +43,8 @@ def join(token: Token, dialogue: Dialogue, progress: Progress) -> None:
         invited = " and ".join([*hello["nodes"], *(f"{ARBITER} at {one}" for one in hello["arbiters"])])
         raise Failed(
             f"the token is for {invited}, but this machine is {socket.gethostname()}. A node's name is its host name:"
-            " `hostnamectl set-hostname NAME` changes it"
+            " `hostnamectl set-hostname NAME` changes it. If the token has the wrong name, run setup on"
+            f" {hello['inviter']} again, and answer its questions again"
         )
 
 

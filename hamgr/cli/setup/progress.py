@@ -42,9 +42,10 @@ class Progress:
         """Raises Failed."""
         if not self.may_write(path, content):
             raise Failed(f"{path} exists already, with other content. Move it away, and run setup again")
-        if self.wrote(path) or not path.exists():
-            self._written.add(_mark(path, content))
-            self.save()
+        if path.exists() and not self.wrote(path):
+            return  # the administrator's own copy keeps its owner and its mode
+        self._written.add(_mark(path, content))
+        self.save()
         path.parent.mkdir(0o755, parents=True, exist_ok=True)
         replace_file(path.resolve(), content, mode)
 

@@ -140,9 +140,13 @@ def _check_others(me: str, answer: str) -> str:
     names = [name for name in _words(answer.lower()) if not networks.own_name([name])]
     if not 0 < len(names) < MOST_NODES or len(set(names)) < len(names):
         return f"1 to {MOST_NODES - 1} different names besides {me}"
-    if not all(map(check_address, names)):
-        return "names as `hostname` prints them; the addresses come next"
-    return next(filter(None, map(check_node_name, names)), "")
+    if "." not in socket.gethostname() and any(name.startswith(f"{me.lower()}.") for name in names):
+        return f"names as `hostname` prints them; here it prints {me}, without a domain"
+    return next(filter(None, map(check_host_name, names)), "")
+
+
+def check_host_name(name: str) -> str:
+    return check_node_name(name) if check_address(name) else "names as `hostname` prints them; the addresses come next"
 
 
 def _check_free(taken: Collection[str], answer: str) -> str:

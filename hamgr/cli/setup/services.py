@@ -64,7 +64,9 @@ class Unit:
     def __init__(self, name: str) -> None:
         self._name = name
         self.log = f"`journalctl -u {name}`"
-        if _shown(name, "LoadState") == "not-found":
+        if (state := _shown(name, "LoadState")) == "masked":
+            raise Failed(f"{name} is masked. Run `systemctl unmask {name}`, and run the same command again")
+        if state == "not-found":
             run(program("hamgr"), "install-units")
             say("Installed hamgr's systemd units.")
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import signal
 import time
-from collections.abc import Callable, Collection
-from contextlib import closing, suppress
+from collections.abc import Callable, Collection, Iterator
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 from hamgr.admin.convert import status_from_proto
@@ -77,7 +78,8 @@ class NewMember:
             self._daemon.start()
             wait_to_hear(self._config, peers, patience, self._check_daemon)
         except BaseException:
-            self._daemon.stop()
+            with _uninterrupted():
+                self._daemon.stop()
             say("Stopped hamgrd again, so that it fences no node.")
             if self._units:
                 say(f"{', '.join(self._units)} stays stopped and disabled.")
@@ -95,6 +97,17 @@ class NewMember:
     def _check_daemon(self) -> None:
         if self._daemon.has_ended():
             raise Failed(f"hamgrd has ended. See {self._daemon.log}, and run setup again")
+
+
+@contextmanager
+def _uninterrupted() -> Iterator[None]:
+    """People press Ctrl-C twice, and a lost ssh session may send two signals. systemctl inherits this setting."""
+    before = {one: signal.signal(one, signal.SIG_IGN) for one in (signal.SIGINT, signal.SIGHUP, signal.SIGTERM)}
+    try:
+        yield
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
 
 
 def wait_to_hear(

@@ -64,3 +64,21 @@ def test_only_an_unfinished_setup_overwrites_its_files(tmp_path: Path) -> None:
     with pytest.raises(Failed):
         Progress(tmp_path).write(tmp_path / "file", b"three")
     assert (tmp_path / "file").read_bytes() == b"two"
+
+
+def test_a_file_from_a_closed_directory_is_private_on_the_new_node(config: Config, tmp_path: Path) -> None:
+    config.path.parent.chmod(0o700)
+    config.path.chmod(0o644)
+    files = pack(config, config.path.read_bytes(), "b", None)
+    config.path.unlink()
+    unpack(files, config, Progress(tmp_path))
+    assert config.path.stat().st_mode & 0o777 == 0o600
+
+
+def test_the_administrators_own_copy_is_left_alone(tmp_path: Path) -> None:
+    file = tmp_path / "secret"
+    file.write_bytes(b"same")
+    file.chmod(0o640)
+    before = file.stat()
+    Progress(tmp_path).write(file, b"same", 0o644)
+    assert (file.stat().st_ino, file.stat().st_mode) == (before.st_ino, before.st_mode)

@@ -6,17 +6,19 @@ import io
 import socket
 from ipaddress import ip_interface
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from hamgr.cli.parser import parser_for
-from hamgr.cli.setup import networks, questions
+from hamgr.cli.setup import command, growing, inviting, networks, questions
 from hamgr.cli.setup.devices import DeviceQuestions
 from hamgr.cli.setup.dialogue import Dialogue
-from hamgr.cli.setup.errors import WrongUsage
+from hamgr.cli.setup.errors import Failed, WrongUsage
 from hamgr.cli.setup.progress import Progress
 from hamgr.config.addresses import check_address
 from hamgr.config.model import Config
+from hamgr.config.portable import portable
 from hamgr.config.toml import parse
 from hamgr.resources.kinds import RESOURCE_KINDS
 
@@ -86,3 +88,40 @@ def test_a_script_must_agree_by_an_option(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr("sys.stdin", io.StringIO("y\n"))
     with pytest.raises(WrongUsage, match="--yes"):
         Dialogue(False, {}).agrees("Stop nginx?")
+
+
+def test_a_password_in_place_of_its_file_is_not_shown(tmp_path: Path) -> None:
+    with pytest.raises(WrongUsage, match="No such file") as caught:
+        answered(f"{PAIR} --fence ipmi --fence-address 127.0.0.1 --fence-password hunter2", tmp_path)
+    assert "hunter2" not in str(caught.value)
+
+
+def test_this_machine_with_a_domain_is_no_other_node(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setattr(socket, "gethostname", lambda: "A")
+    with pytest.raises(WrongUsage, match="without a domain"):
+        answered(f"{PAIR} --node a.example=10.0.0.3", tmp_path)
+
+
+@pytest.mark.parametrize("task", ["--join", "--add", "--replace"])
+def test_an_empty_value_creates_no_cluster(task: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(command, "_run", lambda _: pytest.fail("setup ran"))
+    words = ["setup", "--yes", task, ""]
+    assert command.setup(parser_for(words).parse_args(words)) == 2
+
+
+@pytest.mark.parametrize(("name", "said"), [("B", "b is a node already"), ("10.0.0.3", "`hostname`"), ("c", "invited")])
+def test_only_a_new_name_is_invited_and_gets_the_bytes_of_the_push(
+    name: str, said: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    def invite(_args: object, config: Config, text: bytes, *_: object) -> None:
+        assert text == portable(text, config.path, RESOURCE_KINDS)[0]
+        raise Failed("invited")
+
+    old = answered(PAIR, tmp_path)
+    old.path.write_bytes(old.text.replace(b'"udp"', b'"UDP"'))
+    monkeypatch.setattr(growing, "DEFAULT_CONFIG", old.path)
+    monkeypatch.setattr(growing, "_status", lambda _: Mock(node="a"))
+    monkeypatch.setattr(inviting, "invitation_for", invite)
+    words = ["setup", "--add", name, "--node", f"{name}=10.0.0.3"]
+    with pytest.raises(Failed, match=said):
+        growing.add(parser_for(words).parse_args(words), Dialogue(True, {}), Progress(tmp_path))
