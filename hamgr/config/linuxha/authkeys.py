@@ -69,6 +69,8 @@ def entries(text: str) -> tuple[tuple[Entry, ...], int]:
 
 def _words(line: str) -> list[str]:
     """The secret keeps every byte, because the other nodes derive their key from the same bytes."""
+    if re.match(r"\s*[0-9]+\s+\w+\s", line):
+        return line.split()  # after a real blank, Latin-1's non-breaking space is a byte of the secret
     words = re.split(rf"[\s{LATIN1_SPACE}]+", line.lstrip().lstrip(LATIN1_SPACE), maxsplit=2)
     return [*filter(None, map(plain, words[:2])), *"".join(words[2:]).split()]
 

@@ -136,7 +136,8 @@ def _vip(reading: Reading, line: Line, word: str, more: list[str]) -> dict[str, 
     address, *rest = re.split("/+", word.rstrip("/"))  # Heartbeat's scripts skip any number of slashes
     if allowed := check_address(address):
         raise ValueError(f"{allowed} in place of {describe(address)}")
-    no_prefix = not rest or (word.startswith(f"{address}//") and not _PREFIX.fullmatch(rest[0]))
+    only_broadcast = rest == ["255.255.255.255"]  # it looks like a netmask too
+    no_prefix = not rest or (word.startswith(f"{address}//") and (only_broadcast or not _PREFIX.fullmatch(rest[0])))
     prefix = "" if no_prefix else rest.pop(0)
     interface = rest.pop(0) if rest and check_address(rest[0]) else ""
     sent_to = rest.pop(0) if rest else ""

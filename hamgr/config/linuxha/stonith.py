@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from functools import partial
 from types import MappingProxyType
@@ -113,7 +114,7 @@ def _plugin(kind: str, reading: Reading, line: Line, parameters: str) -> None:
     victims = [node for node in reading.nodes if node in named]
     for victim in victims:
         # Heartbeat resets; many plug-ins can do nothing else. Blanks stay: they may be part of the last parameter.
-        options = {"plugin": kind, "positional": parameters.replace("\t", " "), "method": "reset"}
+        options = {"plugin": kind, "positional": re.sub(r"\s", " ", parameters), "method": "reset"}
         _put(reading, line, kind.rpartition("/")[2], victim, "fence_hamgr_stonith", options)
     if not victims:
         reading.note(

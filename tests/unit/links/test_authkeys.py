@@ -71,3 +71,10 @@ def test_a_key_file_of_hamgrs_own_has_the_same_keys(tmp_path: Path) -> None:
     write_keys(tmp_path / "cluster.key", keys)
     assert read_keys(tmp_path / "cluster.key") == keys
     assert (tmp_path / "cluster.key").stat().st_mode & 0o777 == 0o600
+
+
+def test_a_secret_keeps_a_first_byte_that_is_a_space_in_latin1(tmp_path: Path) -> None:
+    file = authkeys(tmp_path, "")
+    file.write_bytes(b"auth 1\n1 sha1 \xa0x\n")
+    expected = hashlib.scrypt(b"\xa0x", salt=b"hamgr authkeys sha1", n=16384, r=8, p=1, dklen=32)
+    assert load_keys(file).keys[1].secret == expected

@@ -49,6 +49,7 @@ def groups(path: Path, haresources: str) -> dict[str, list[tuple[str, str, dict[
             "vip",
             {"address": "10.0.0.77/24", "by_route": True, "broadcast": "10.0.0.80"},
         ),
+        ("10.0.0.77///255.255.255.255", "vip", {**VIP, "broadcast": "255.255.255.255"}),
         ("IPaddr::10.0.0.77//eth0/10.0.0.255", "vip", {**VIP, "interface": "eth0", "broadcast": "10.0.0.255"}),
         ("IPaddr::10.0.0.77/255.255.255.0", "vip", {"address": "10.0.0.77/24", "by_route": True}),
         ("IPaddr2::10.0.0.77/28/bond0", "vip", {"address": "10.0.0.77/28", "interface": "bond0"}),

@@ -81,3 +81,8 @@ def test_nodes_of_the_first_release_get_the_same_digest_from_the_same_files(tmp_
     ha_cf = f"udpport 694\n{TWO_NODES}stonith_host * rps10 /dev/ttyS1  b 0\n"
     ha_dir(tmp_path, ha_cf, "a 10.5.5.9/24 10.5.5.8/24/eth0:web", more='cluster.key_file = "/k"')
     assert read(tmp_path)[0].digest == "27ebcaf719fcd803"
+
+
+def test_any_white_space_separates_the_parameters_of_a_plugin(tmp_path: Path) -> None:
+    config, _ = read(ha_dir(tmp_path, TWO_NODES + "stonith_host * external/thing b\fme\tword\n"))
+    assert config.fence_devices[-1].options["positional"] == "b me word"
