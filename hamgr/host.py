@@ -48,6 +48,7 @@ from hamgr.core.events import (
     FailbackClosed,
     FenceFinished,
     FenceOutcome,
+    GroupHealthChanged,
     GroupUnready,
     GuardChanged,
     HealthChanged,
@@ -229,6 +230,9 @@ class Host:
 
     def health_changed(self, score: int, detail: str, hindrance: str = "") -> None:
         self.post(HealthChanged(score, detail, hindrance))
+
+    def group_health_changed(self, group: str, penalty: int, detail: str) -> None:
+        self.post(GroupHealthChanged(group, penalty, detail))
 
     def failback_closed(self, groups: frozenset[str]) -> None:
         self.post(FailbackClosed(groups))

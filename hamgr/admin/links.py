@@ -25,6 +25,12 @@ class Scores(Protocol):
         """Of each group of targets, or check: name, whether it answers or succeeds, weight, detail."""
 
 
+class Checks(Scores, Protocol):
+    @property
+    def score(self) -> int:
+        """What they add to the health of the whole node."""
+
+
 class LinksHandler:
     """Gathers the report from the daemon's parts."""
 
@@ -34,7 +40,7 @@ class LinksHandler:
         transport: Transport,
         lateness: Lateness,
         pings: Scores | None = None,
-        checks: Scores | None = None,
+        checks: Checks | None = None,
     ) -> None:
         self._status = status
         self._transport = transport
@@ -66,7 +72,7 @@ class LinksHandler:
             pings=pings,
             checks=checks,
             health=sum(ping.weight for ping in pings if ping.reachable)
-            + sum(check.weight for check in checks if check.good),
+            + (self._checks.score if self._checks is not None else 0),
         )
 
     def _own(self, name: str, state: LinkState) -> pb.OwnLink:

@@ -84,6 +84,8 @@ class HealthCheckConfig:
     timeout: float = 5.0
     fall: int = 1
     rise: int = 1
+    groups: tuple[str, ...] = ()
+    """The groups for which alone it counts; empty: it counts for the whole node."""
 
 
 @dataclass(frozen=True, slots=True)

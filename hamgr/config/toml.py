@@ -171,7 +171,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
         admin_socket=_socket(cluster),
         agent_dirs=_agent_dirs(cluster),
         pings=pings.read(root, times),
-        health_checks=health_checks.read(root),
+        health_checks=health_checks.read(root, group_specs),
         routes=routes.read(root, node_tables, all_links),
         sites=sites.read(root, node_tables, [device.name for device in devices]),
         tls=_tls(root),

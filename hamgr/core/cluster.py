@@ -118,6 +118,7 @@ class GroupSpec:
     enabled: if not, it runs nowhere. mode: unless automatic, it is not started on another node than the one that it ran
     on before a human says so. takeover_delay: (automatic) seconds that a human is given before it starts elsewhere when
     its node is lost. placement: which of its nodes it gets. needs: how much it takes of what nodes have.
+    failback_delay: seconds for which a better node must have been fit for it before it goes home.
     """
 
     name: str
@@ -137,6 +138,7 @@ class GroupSpec:
     takeover_delay: float = 0.0
     placement: Placement = Placement.PREFER
     needs: tuple[tuple[str, int], ...] = ()
+    failback_delay: float = 0.0
 
     @property
     def asks(self) -> bool:

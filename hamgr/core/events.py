@@ -164,6 +164,15 @@ class HealthChanged:
 
 
 @dataclass(frozen=True, slots=True)
+class GroupHealthChanged:
+    """penalty: the weights of the failing checks that count for this group, and not for the whole node."""
+
+    group: str
+    penalty: int
+    detail: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class FailbackClosed:
     """The groups that don't fail back now: it is not the time of day for it."""
 
@@ -222,6 +231,7 @@ Event: TypeAlias = (
     | Paused
     | LinkChanged
     | HealthChanged
+    | GroupHealthChanged
     | GroupUnready
     | GuardChanged
     | ShutOut

@@ -86,6 +86,7 @@ class Following:
             self._condition.standby,
             unfit,
             self._condition.health,
+            self._condition.penalties,
         )
 
     def hand_in(self, sender: str, incarnation: int, report: Report) -> None:

@@ -156,6 +156,8 @@ class Report:
     """Why this node can't run anything (for example a full disk); "" when it can."""
     health: int = 0
     """Its ping score: the weights of the ping targets that answer it; higher is better."""
+    penalties: tuple[tuple[str, int], ...] = ()
+    """Groups, each with the weights of its own health checks that fail here."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,6 +35,7 @@ from hamgr.core.events import (
     Event,
     FailbackClosed,
     FenceFinished,
+    GroupHealthChanged,
     GroupUnready,
     GuardChanged,
     HealthChanged,
@@ -285,6 +286,8 @@ class Node:
                 self.heartbeats.own_link_changed(now, link, up, reason)
             case HealthChanged(score, detail, hindrance):
                 self.condition.health_changed(score, detail, hindrance)
+            case GroupHealthChanged(group, penalty, detail):
+                self.condition.group_health_changed(group, penalty, detail)
             case GroupUnready(group, reason, soon):
                 self.own_groups.unready(group, reason, soon)
             case GuardChanged(reason):

@@ -84,7 +84,7 @@ class Late:
             self.lockout.start,
         )
 
-        self.checks = _health_checks(config, early.health)
+        self.checks = _health_checks(config, host, early.health)
         self.routes = KeptRoutes([route for route in config.routes if route.node == name], tell)
 
         self._links_handler = LinksHandler(host.status, links, host.lateness, early.pinger, self.checks)
@@ -114,13 +114,13 @@ class Late:
         log.log(logging.WARNING if asked_in_vain else logging.INFO, "realtime: %s", found.detail)
 
 
-def _health_checks(config: Config, health: Health) -> HealthChecks | None:
+def _health_checks(config: Config, host: Host, health: Health) -> HealthChecks | None:
     """Loaded with what it needs to run programs only where there is one to run."""
     if not config.health_checks:
         return None
     from hamgr.health.checks import HealthChecks
 
-    return HealthChecks(config.health_checks, health.checked)
+    return HealthChecks(config.health_checks, health.checked, host.group_health_changed)
 
 
 def _arbiter_session(config: Config, codec: Codec, host: Host, doubles: Doubles) -> ArbiterSession | DiskSession | None:

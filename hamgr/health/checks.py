@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from hamgr.config.model import HealthCheckConfig
 from hamgr.links.stream import log_end
@@ -41,11 +41,18 @@ class _Check:
 
 
 class HealthChecks:
-    """All checks of this node. changed: called with the score and what is wrong, when one of them changed."""
+    """All checks of this node. changed: called with the score and what is wrong, when one of them changed.
+    group_changed: called with a group, the weights of its own checks that fail, and what is wrong."""
 
-    def __init__(self, checks: Sequence[HealthCheckConfig], changed: Callable[[int, str], None]) -> None:
+    def __init__(
+        self,
+        checks: Sequence[HealthCheckConfig],
+        changed: Callable[[int, str], None],
+        group_changed: Callable[[str, int, str], None],
+    ) -> None:
         self._checks = [_Check(config) for config in checks]
         self._changed = changed
+        self._group_changed = group_changed
         self._told: tuple[int, str] | None = None
         self._tasks: list[asyncio.Task[None]] = []
 
@@ -59,20 +66,31 @@ class HealthChecks:
 
     async def _repeat(self, check: _Check) -> None:
         while True:
+            was_good = check.good
             try:
                 check.take(await _fault(check))
             except NotAsked as error:
                 log.warning("health check %s keeps its last result: %s", check.config.name, error)
             self._judge()
+            if check.good != was_good:
+                self._judge_groups(check.config.groups)
             await asyncio.sleep(check.config.interval)
 
+    @property
+    def score(self) -> int:
+        """Of the checks that count for the whole node."""
+        return sum(check.config.weight for check in self._checks if check.good and not check.config.groups)
+
     def _judge(self) -> None:
-        score = sum(check.config.weight for check in self._checks if check.good)
-        wrong = [f"check {check.config.name} {check.detail}" for check in self._checks if not check.good]
-        told = (score, "; ".join(wrong))
+        told = (self.score, _faults(check for check in self._checks if not check.config.groups))
         if told != self._told:
             self._told = told
             self._changed(*told)
+
+    def _judge_groups(self, groups: Sequence[str]) -> None:
+        for group in groups:
+            failing = [check for check in self._checks if not check.good and group in check.config.groups]
+            self._group_changed(group, sum(check.config.weight for check in failing), _faults(failing))
 
     def status(self) -> list[tuple[str, bool, int, str]]:
         """Of each check: its name, whether it counts as good, its weight, and what is wrong."""
@@ -82,6 +100,10 @@ class HealthChecks:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+
+
+def _faults(checks: Iterable[_Check]) -> str:
+    return "; ".join(f"check {check.config.name} {check.detail}" for check in checks if not check.good)
 
 
 async def _fault(check: _Check) -> str:

@@ -231,6 +231,7 @@ def _report_out(body: core.Report) -> pb.Report:
         standby=body.standby,
         unfit=body.unfit,
         health=body.health,
+        penalties=dict(body.penalties),
     )
 
 
@@ -257,6 +258,7 @@ def _report_in(body: pb.Report) -> core.Report:
         body.standby,
         body.unfit,
         body.health,
+        tuple(sorted(body.penalties.items())),
     )
 
 

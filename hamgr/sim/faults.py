@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from hamgr.core.events import GroupUnready, Verb
+from hamgr.core.events import GroupHealthChanged, GroupUnready, Verb
 from hamgr.sim.machines.services import Trouble
 from hamgr.sim.power import FenceMode
 from hamgr.sim.world import World
@@ -283,6 +283,13 @@ def _health(world: World, args: tuple[str, ...]) -> None:
     world.machines[args[0]].set_health(int(args[1]))
 
 
+def _group_health(world: World, args: tuple[str, ...]) -> None:
+    """The group's own checks cost this node so many points, as long as its daemon lives."""
+    node, group, penalty = args
+    if (process := world.machines[node].process) is not None:
+        process.post(GroupHealthChanged(group, int(penalty)))
+
+
 def _data(world: World, args: tuple[str, ...]) -> None:
     """The copy of a group's data on this node is ready or not, as long as its daemon lives."""
     node, group, state = args
@@ -336,6 +343,7 @@ _ACTIONS: dict[str, tuple[str, Action]] = {
     "cut": ("PAIR [LINK]", _cut),
     "heal": ("[PAIR]", _heal),
     "loss": ("PART", _loss),
+    "penalty": ("NODE GROUP SCORE", _group_health),
     "health": ("NODE SCORE", _health),
     "data": ("NODE GROUP ready|copying|old", _data),
     "failback": ("GROUP open|closed", _failback),

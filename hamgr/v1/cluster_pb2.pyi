@@ -359,7 +359,14 @@ class GroupReport(_message.Message):
     def __init__(self, group: _Optional[str] = ..., state: _Optional[_Union[GroupState, str]] = ..., barred: _Optional[bool] = ..., detail: _Optional[str] = ..., unready: _Optional[str] = ..., soon: _Optional[bool] = ..., doubtful: _Optional[bool] = ..., untouched: _Optional[bool] = ..., failure: _Optional[str] = ..., failed_at: _Optional[float] = ...) -> None: ...
 
 class Report(_message.Message):
-    __slots__ = ("epoch", "number", "probed", "groups", "standby", "unfit", "health")
+    __slots__ = ("epoch", "number", "probed", "groups", "standby", "unfit", "health", "penalties")
+    class PenaltiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     PROBED_FIELD_NUMBER: _ClassVar[int]
@@ -367,6 +374,7 @@ class Report(_message.Message):
     STANDBY_FIELD_NUMBER: _ClassVar[int]
     UNFIT_FIELD_NUMBER: _ClassVar[int]
     HEALTH_FIELD_NUMBER: _ClassVar[int]
+    PENALTIES_FIELD_NUMBER: _ClassVar[int]
     epoch: int
     number: int
     probed: bool
@@ -374,7 +382,8 @@ class Report(_message.Message):
     standby: bool
     unfit: str
     health: int
-    def __init__(self, epoch: _Optional[int] = ..., number: _Optional[int] = ..., probed: _Optional[bool] = ..., groups: _Optional[_Iterable[_Union[GroupReport, _Mapping]]] = ..., standby: _Optional[bool] = ..., unfit: _Optional[str] = ..., health: _Optional[int] = ...) -> None: ...
+    penalties: _containers.ScalarMap[str, int]
+    def __init__(self, epoch: _Optional[int] = ..., number: _Optional[int] = ..., probed: _Optional[bool] = ..., groups: _Optional[_Iterable[_Union[GroupReport, _Mapping]]] = ..., standby: _Optional[bool] = ..., unfit: _Optional[str] = ..., health: _Optional[int] = ..., penalties: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class Farewell(_message.Message):
     __slots__ = ("untold",)

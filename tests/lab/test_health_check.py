@@ -1,4 +1,4 @@
-"""A node's own health check counts when the arbiter chooses between two sides."""
+"""A node's own health check counts when the arbiter chooses between two sides; that of a group moves it."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable
 
 import pytest
-from clusters import FAST, watched
+from clusters import FAST, ORDINARY, runs, watched
 
 from hamgr.lab.lab import Lab
 
@@ -46,3 +46,21 @@ def test_of_two_nodes_that_lose_each_other_the_one_wins_whose_check_succeeds(lab
     told = map(json.loads, cluster.arbiter.exec(asked).stdout.splitlines())
     (vote,) = [one for one in told if (one["rule"], one["node"]) == ("voted", "b")]
     assert {side["claimant"]: side["health"] for side in vote["knew"]["sides"]} == {"a": 0, "b": 1}
+
+
+def test_a_check_of_one_group_moves_it_alone_and_it_waits_to_go_home(lab: Callable[..., Lab]) -> None:
+    web = GROUPS.replace("[group.web]", '[group.web]\nnodes = ["b", "a"]\nfailback_delay = "1h"') + 'groups = ["web"]\n'
+    other = '[group.other]\nnodes = ["b", "a"]\nresource = [{ kind = "vip", address = "10.77.1.101/24" }]'
+    cluster = lab(**ORDINARY, groups=web + other, cluster='health_delay = "200ms"')
+    cluster.wait(runs(cluster, web="b", other="b"), 30, "both to run on b")
+
+    def explained() -> str:
+        return cluster.node("a").exec(["hamgr", "--config", str(cluster.layout.config), "explain", "web"]).stdout
+
+    sick = cluster.layout.disk("b") / "sick"
+    sick.touch()
+    cluster.wait(runs(cluster, web="a", other="b"), 30, "web alone to move")
+    assert "not b: its health is -1, that of a 0" in explained()
+    sick.unlink()
+    cluster.wait(lambda: "not b: it must first be fit for 3600 s" in explained(), 30, "b to be well")
+    assert runs(cluster, web="a", other="b")()

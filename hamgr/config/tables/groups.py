@@ -75,6 +75,7 @@ def read(
                 takeover_delay=takeover_delay(table, decides),
                 placement=Placement(table.choice("placement", placement.value, [one.value for one in Placement])),
                 needs=needs,
+                failback_delay=_failback_delay(table),
             )
         )
         groups.append(GroupConfig(name, resources, _window(table)))
@@ -125,6 +126,13 @@ def _check_order(root: Table, specs: list[GroupSpec]) -> None:
     except ValueError as error:
         found = f"a circle: {error} depend on each other (together_with, apart_from, after)"
         root.mistakes.note("group", found, "dependencies without a circle")
+
+
+def _failback_delay(table: Table) -> float:
+    found = table.duration("failback_delay", 0.0, 0.0)
+    if found and table.values.get("auto_failback") is False:
+        table.wrong("failback_delay", "this key only with auto_failback = true")
+    return found
 
 
 def _window(table: Table) -> tuple[int, int] | None:

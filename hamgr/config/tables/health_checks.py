@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from typing import Any
 
 from hamgr.config import addresses
 from hamgr.config.model import HealthCheckConfig
 from hamgr.config.problems import describe
-from hamgr.config.table import Table
+from hamgr.config.table import Table, either
 from hamgr.config.tables.pings import HIGHEST_WEIGHT
+from hamgr.core.cluster import GroupSpec
 
 COMMAND = 'an array of words, an absolute path first: ["/usr/local/bin/check-storage", "--quick"]'
 INTERVAL, TIMEOUT = 10.0, 5.0
@@ -17,7 +19,7 @@ INTERVAL, TIMEOUT = 10.0, 5.0
 MOST_TURNS = 100
 
 
-def read(root: Table) -> tuple[HealthCheckConfig, ...]:
+def read(root: Table, groups: Sequence[GroupSpec]) -> tuple[HealthCheckConfig, ...]:
     """All of them. Notes every mistake."""
     found = []
     for name, table in root.tables("health").items():
@@ -32,9 +34,23 @@ def read(root: Table) -> tuple[HealthCheckConfig, ...]:
                 timeout=table.duration("timeout", TIMEOUT),
                 fall=table.number("fall", 1, 1, MOST_TURNS),
                 rise=table.number("rise", 1, 1, MOST_TURNS),
+                groups=_groups(table, groups),
             )
         )
         table.finish()
+    return tuple(found)
+
+
+def _groups(table: Table, groups: Sequence[GroupSpec]) -> tuple[str, ...]:
+    """With the groups that these run together with, since only those choose the node."""
+    follows = {group.name: group.together_with for group in groups}
+    found = list(table.texts("groups", (), "an array of group names"))
+    for name in found:
+        if name in follows:
+            found += [other for other in follows[name] if other in follows and other not in found]
+        else:
+            allowed = either(follows) + table.mistakes.meant(name, follows) if follows else "the name of a group"
+            table.mistakes.note(table.key("groups"), describe(name), allowed)
     return tuple(found)
 
 

@@ -21,6 +21,7 @@ class Condition:
         self.standby = standby
         self.health = 0
         self.hindrance = ""
+        self.penalties: tuple[tuple[str, int], ...] = ()
         self.leaving = False
         self.farewell_until: float | None = None
         """When it goes although somebody did not acknowledge its farewell; None before it said farewell."""
@@ -32,6 +33,16 @@ class Condition:
             self._agenda.report_soon()
             text = f"the health of {self._me.name} is {score}: {detail}"
             self._outbox.tell(Kind.HEALTH, text, self._me.name, health=str(score))
+
+    def group_health_changed(self, group: str, penalty: int, detail: str) -> None:
+        known = dict(self.penalties)
+        if penalty == known.get(group, 0):
+            return
+        self.penalties = tuple(sorted(item for item in (known | {group: penalty}).items() if item[1]))
+        self._agenda.report_soon()
+        score = self.health - penalty
+        text = f"the health of {self._me.name} for {group} is {score}: {detail or 'its checks pass'}"
+        self._outbox.tell(Kind.HEALTH, text, self._me.name, group, health=str(score))
 
     def set_standby(self, standby: bool) -> None:
         self._agenda.report_soon()

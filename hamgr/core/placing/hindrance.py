@@ -17,13 +17,18 @@ from hamgr.core.placing.capacity import Room
 class Candidate:
     """A member of the view, as far as it matters for what it can run. idle: why it runs no group at all now, "" if it
     may. refused: group -> why that one can't run there now. doubtful: the groups that failed there, and have not been
-    seen to work since: it can run them, when no other node can. health: its ping score, as far as it counts now."""
+    seen to work since: it can run them, when no other node can. health: its ping score, as far as it counts now.
+    penalties: group -> the points that it lacks for that group alone."""
 
     name: str
     idle: str = ""
     refused: Mapping[str, str] = field(default_factory=dict)
     health: int = 0
     doubtful: frozenset[str] = frozenset()
+    penalties: Mapping[str, int] = field(default_factory=dict)
+
+    def health_for(self, group: str) -> int:
+        return self.health - self.penalties.get(group, 0)
 
 
 def hindrance(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from hamgr.core.cluster import ClusterSpec, GroupSpec, Placement
 from hamgr.core.placing.capacity import Bundle, Lightness, Room, in_turn
@@ -31,7 +31,7 @@ class Situation:
 
     owners: group -> the member that has it, in whatever state. pins: group -> where an operator wants it. judged: False
     while the members' health may still change; until then a group stays where it is. failback_closed: the groups that
-    don't go home now.
+    don't go home now. too_new: group -> the nodes to which it does not go home yet.
     """
 
     candidates: Mapping[str, Candidate]
@@ -39,6 +39,7 @@ class Situation:
     pins: Mapping[str, str]
     judged: bool = True
     failback_closed: frozenset[str] = frozenset()
+    too_new: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
 class Placing:
@@ -114,7 +115,7 @@ class Placing:
         if owner in able and not situation.judged:
             return owner
         able = [node for node in able if node == owner or name not in situation.candidates[node].doubtful] or able
-        health = {node: situation.candidates[node].health for node in able}
+        health = {node: situation.candidates[node].health_for(name) for node in able}
         best = max(health.values())
         able = [node for node in able if health[node] + (group.stickiness if node == owner else 0) >= best]
         if group.placement is Placement.SPREAD:
@@ -123,6 +124,11 @@ class Placing:
                     return stays
             lightness: dict[str, Lightness] = {node: self.room.lightness(group, node) for node in able}
             return min(able, key=lambda node: lightness[node])
-        if owner in able and not (group.auto_failback and name not in situation.failback_closed):
+        return self._going_home(group, able, owner) if owner in able else able[0]
+
+    def _going_home(self, group: GroupSpec, able: Sequence[str], owner: str) -> str:
+        """Where a group goes that could stay with its owner."""
+        if not group.auto_failback or group.name in self.situation.failback_closed:
             return owner
-        return able[0]
+        too_new = self.situation.too_new.get(group.name, ())
+        return next(node for node in able if node == owner or node not in too_new)

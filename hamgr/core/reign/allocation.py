@@ -12,6 +12,8 @@ from hamgr.core.placing.hindrance import Candidate, refusals
 from hamgr.core.placing.placement import Layout, Placing, Situation
 from hamgr.core.reign.draft import Draft
 from hamgr.core.reign.evidence import Evidence
+from hamgr.core.reign.failback_delays import FailbackDelays
+from hamgr.core.reign.health_scores import HealthScores
 from hamgr.core.reign.view import View
 
 
@@ -32,11 +34,8 @@ class Allocation:
         self.moving: dict[str, str] = {}
         self.placing = Placing(self._layout, Situation({}, {}, {}), self.targets)
         self.failback_closed: frozenset[str] = frozenset()
-        self._health: dict[str, int] | None = None
-        """The members' ping scores that placement goes by; None while they differ and may still change. A node that
-        joins counts with what it says until they are judged anew."""
-        self._scores: dict[str, int] = {}
-        self._scores_since = 0.0
+        self._health = HealthScores(spec.health_delay)
+        self._delays = FailbackDelays(spec)
 
     def close_failback(self, groups: frozenset[str]) -> None:
         self.failback_closed = groups
@@ -46,29 +45,20 @@ class Allocation:
 
     def begin_round(self, now: float) -> None:
         """All members have reported: `placing` is a new round, in which no group has its node yet."""
-        self._judge_health(now)
+        members = self._view.members
+        self._health.take(now, {node: member.report for node, member in members.items() if member.report is not None})
         for group, node in list(self.moving.items()):
-            member = self._view.members.get(node)
+            member = members.get(node)
             if member is None or member.state(group) is GroupState.STARTED:
                 del self.moving[group]
-        self.placing = self.placing_with(self.situation(), self.targets, self.moving)
-
-    def _judge_health(self, now: float) -> None:
-        """A difference in health counts when no member's score has changed for a while: when all lose the same gateway,
-        one notices first, and nothing must move for that. No difference counts at once."""
-        scores = {
-            node: member.report.health for node, member in self._view.members.items() if member.report is not None
-        }
-        if scores != self._scores:
-            self._scores = scores
-            self._scores_since = now
-        if len(set(scores.values())) == 1 or now >= self._scores_since + self._me.spec.health_delay:
-            self._health = scores
+        candidates = self._candidates()
+        self._delays.look(now, candidates, {node: member.incarnation for node, member in members.items()})
+        self.placing = self.placing_with(self._situation(candidates), self.targets, self.moving)
 
     @property
     def health_settles(self) -> bool:
         """The members' scores are not yet those that placement goes by."""
-        return self._health != self._scores
+        return self._health.settling
 
     def placing_with(self, situation: Situation, targets: dict[str, str], moving: dict[str, str]) -> Placing:
         """A round of placement that begins."""
@@ -76,17 +66,25 @@ class Allocation:
 
     def situation(self) -> Situation:
         """What decides where groups run, as it is now."""
+        return self._situation(self._candidates())
+
+    def _candidates(self) -> dict[str, Candidate]:
         held = {name for member in self._view.members.values() for name in member.groups if member.has(name)}
         candidates = {}
         for node, member in self._view.members.items():
             refused = refusals(node, member.groups.values(), held, self._view.connected.waiting.get(node, ""))
-            score = self._scores.get(node, 0)
-            health = score if self._health is None else self._health.get(node, score)
             doubtful = frozenset(report.group for report in member.groups.values() if report.doubtful)
             idle = self._view.resting(node) or self._passed_over(node)
-            candidates[node] = Candidate(node, idle, refused, health, doubtful)
+            candidates[node] = Candidate(
+                node, idle, refused, self._health.of(node), doubtful, self._health.penalties(node)
+            )
+        return candidates
+
+    def _situation(self, candidates: dict[str, Candidate]) -> Situation:
         owners = {group.name: owner for group in self._me.spec.groups if (owner := self._holder(group.name))}
-        return Situation(candidates, owners, self._draft.pins, self._health is not None, self.failback_closed)
+        return Situation(
+            candidates, owners, self._draft.pins, self._health.judged, self.failback_closed, self._delays.too_new
+        )
 
     def _passed_over(self, node: str) -> str:
         """Why a member that may run groups is given none for now."""

@@ -26,7 +26,7 @@ def why(coordinator: Coordinator, group: GroupSpec) -> tuple[str, ...]:
         for node in others
     }
     able = [node for node in others if not hindered[node]]
-    health = {node: _health(coordinator, node) for node in (target, *able)}
+    health = {node: _health(coordinator, group, node) for node in (target, *able)}
     found = [f"{target}: {_for(coordinator, group, target, able, health)}"]
     for node in others:
         found.append(f"not {node}: {hindered[node] or _against(coordinator, group, target, node, health)}")
@@ -42,8 +42,11 @@ def _for(coordinator: Coordinator, group: GroupSpec, target: str, able: list[str
         return "no other node can run it"
     if all(health[node] < health[target] for node in able):
         return f"it has the best health, {health[target]}"
+    order = candidates_of(coordinator.spec, group)
     if coordinator.view.owner(group.name) == target and (
-        _stays(group) or group.name in coordinator.allocation.failback_closed
+        _stays(group)
+        or group.name in coordinator.allocation.failback_closed
+        or order.index(able[0]) < order.index(target)
     ):
         return "it already runs there"
     if group.placement is Placement.SPREAD:
@@ -66,6 +69,8 @@ def _against(coordinator: Coordinator, group: GroupSpec, target: str, node: str,
         return f"it has more to do than {target} had, or was named later"
     if order.index(node) > order.index(target):
         return f"{target} is named before it"
+    if node in coordinator.allocation.placing.situation.too_new.get(group.name, ()):
+        return f"it must first be fit for {group.failback_delay:g} s without a break (failback_delay)"
     return "automatic failback does not apply now"
 
 
@@ -73,6 +78,6 @@ def _stays(group: GroupSpec) -> bool:
     return group.placement is Placement.SPREAD or not group.auto_failback
 
 
-def _health(coordinator: Coordinator, node: str) -> int:
+def _health(coordinator: Coordinator, group: GroupSpec, node: str) -> int:
     report = coordinator.members[node].report
-    return report.health if report is not None else 0
+    return report.health - dict(report.penalties).get(group.name, 0) if report is not None else 0

@@ -48,8 +48,8 @@ class Rebalancing:
         able = [
             name for name in candidates_of(self._me.spec, group) if not hindrance(group, name, members.get(name), {})
         ]
-        best = max((members[name].health for name in able), default=0)
-        return [name for name in able if not is_movable(group) or members[name].health == best]
+        best = max((members[name].health_for(group.name) for name in able), default=0)
+        return [name for name in able if not is_movable(group) or members[name].health_for(group.name) == best]
 
     def fixed(self, scope: Collection[str]) -> Iterator[str]:
         """Why groups are not moved though they are named, or by all rights would be: in sentences."""

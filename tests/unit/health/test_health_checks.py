@@ -51,7 +51,7 @@ class Told:
 @asynccontextmanager
 async def checks(*configs: HealthCheckConfig) -> AsyncIterator[Told]:
     told = Told()
-    found = HealthChecks(configs, told)
+    found = HealthChecks(configs, told, lambda *_: None)
     found.start()
     try:
         yield told

@@ -53,6 +53,7 @@ BODIES: list[core.Body] = [
     core.Report(
         5, 3, True, tuple(core.GroupReport(f"g{n}", state, n == 1, "why") for n, state in enumerate(GroupState)), True
     ),
+    core.Report(5, 3, True, penalties=(("db", 1), ("web", 7))),
     core.Report(5, 3, False, unfit="the disk is full"),
     core.Report(5, 3, True, (core.GroupReport("worker", GroupState.STOP_FAILED, untouched=True),)),
     core.Farewell(),

@@ -110,3 +110,17 @@ def test_stickiness_and_enabled_are_read(tmp_path: Path) -> None:
     assert (spec.stickiness, spec.enabled) == (5, False)
     (sentence,) = mistakes(tmp_path, group("web", 'enabled = "no"'))
     assert sentence.endswith("allowed true or false")
+
+
+def test_a_delay_of_the_failback_needs_a_failback(tmp_path: Path) -> None:
+    assert read(tmp_path, group("web", 'failback_delay = "2min"')).spec.group("web").failback_delay == 120
+    (found,) = mistakes(tmp_path, group("web", "failback_delay = 5\nauto_failback = false"))
+    assert "only with auto_failback = true" in found
+
+
+def test_a_check_of_a_group_counts_for_those_that_choose_its_node(tmp_path: Path) -> None:
+    groups = group("web", 'together_with = ["db"]') + group("db", 'together_with = ["disk"]') + group("disk")
+    check = groups + group("other") + '\n[health.up]\ncommand = ["/bin/true"]\n'
+    assert read(tmp_path, check + 'groups = ["web"]').health_checks[0].groups == ("web", "db", "disk")
+    (found,) = mistakes(tmp_path, check + 'groups = ["wbe"]')
+    assert 'health.up.groups: found "wbe"' in found
