@@ -18,6 +18,7 @@ from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config, GroupConfig, ResourceConfig
+    from hamgr.core.effects import Kind
     from hamgr.core.status import Status
     from hamgr.resources.conformance import Step
 
@@ -133,10 +134,17 @@ async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, n
 
     nodes = config.spec.group(group.name).nodes or config.spec.names
     around = Surroundings(
-        config.spec.name, node, config.spec.names, group.name, config.state_dir, group_nodes=nodes, candidate=False
+        config.spec.name,
+        node,
+        config.spec.names,
+        group.name,
+        config.state_dir,
+        _warn,
+        group_nodes=nodes,
+        candidate=False,
     )
     members = [
-        Tried(one, kind.build(one, around), kind.only_looks, functools.partial(_objections, one))
+        Tried(one, kind.build(one, around), kind.only_looks, functools.partial(_objections, one.on(node)))
         for one in group.resources
         for kind in (RESOURCE_KINDS[one.kind],)
     ]
@@ -168,6 +176,10 @@ async def _check(args: argparse.Namespace, config: Config, group: GroupConfig, n
     if trial.unstarted:
         halted = f"{trial.unstarted} did not start: later resources were not tried"
     return _told(args, group.name, node, steps, halted, code)
+
+
+def _warn(kind: Kind, text: str) -> None:
+    print(f"{kind.value}: {text}", file=sys.stderr, flush=True)
 
 
 class _interruptible:

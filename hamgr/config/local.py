@@ -271,7 +271,7 @@ def resources_here(config: Config, node: str) -> Iterator[tuple[str, ResourceCon
         nodes = config.spec.group(group.name).nodes
         if not nodes or node in nodes:
             for resource in group.resources:
-                yield f"group.{group.name}.resource.{resource.name}", resource
+                yield f"group.{group.name}.resource.{resource.name}", resource.on(node)
 
 
 def _agents(config: Config) -> Iterator[tuple[str, str, str]]:

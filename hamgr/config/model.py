@@ -6,7 +6,7 @@ Every duration is in seconds as float. `hamgr.config.toml` reads it from a file 
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from hamgr.core.cluster import ClusterSpec
@@ -28,6 +28,9 @@ GUARD_SUFFIX = ".guard"
 DEFAULT_SYSRQ_TRIGGER = Path("/proc/sysrq-trigger")
 
 OptionValue = str | int | float | bool | list[str] | dict[str, str]
+
+BY_NODE = "interface"
+"""The option of a resource that may be a table with a value for each node."""
 """The value of one option of a resource."""
 
 
@@ -248,6 +251,14 @@ class ResourceConfig:
     stop_timeout: float = 20.0
     monitor_interval: float = 10.0
     monitor_timeout: float = 20.0
+
+    def on(self, node: str) -> ResourceConfig:
+        """With this node's interface in place of a table. A node that may not run the group still looks for the
+        resource. It uses the first name, because no name would match its own routes on any interface."""
+        names = self.options.get(BY_NODE)
+        if not isinstance(names, dict) or not names:
+            return self
+        return replace(self, options={**self.options, BY_NODE: names.get(node, next(iter(names.values())))})
 
 
 @dataclass(frozen=True, slots=True)

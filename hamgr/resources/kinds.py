@@ -17,6 +17,7 @@ from hamgr.resources.address import kind as vip
 from hamgr.resources.check import kind as check
 from hamgr.resources.filesystem import bind_kind
 from hamgr.resources.filesystem import kind as filesystem
+from hamgr.resources.hook import kind as hook
 from hamgr.resources.ocf import kind as ocf
 from hamgr.resources.program import command_kind, linuxha_kind, lsb_kind, process_kind
 from hamgr.resources.resource import ResourceKind
@@ -31,6 +32,7 @@ RESOURCE_KINDS: Mapping[str, ResourceKind] = MappingProxyType(
         "ocf": ocf.KIND,
         "heartbeat": linuxha_kind.KIND,
         "command": command_kind.KIND,
+        "hook": hook.KIND,
         "process": process_kind.KIND,
         "filesystem": filesystem.KIND,
         "bind": bind_kind.KIND,

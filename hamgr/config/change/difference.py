@@ -33,7 +33,8 @@ def change(old: Config, new: Config) -> Change:
     idle, restarted = [], []
     for group in old.groups:
         successor = groups.get(group.name)
-        if successor is None or not _carries_on(group, successor):
+        nodes = after.intersection(old.spec.group(group.name).nodes or before) or before
+        if successor is None or not _carries_on(group, successor, nodes):
             idle.append(group.name)
         elif len(successor.resources) > len(group.resources):
             restarted.append(group.name)
@@ -46,14 +47,16 @@ def change(old: Config, new: Config) -> Change:
     )
 
 
-def _carries_on(old: GroupConfig, new: GroupConfig) -> bool:
+def _carries_on(old: GroupConfig, new: GroupConfig, nodes: set[str]) -> bool:
     """Every resource of the old group is in the new one, in the same order: what runs of it can be told and stopped."""
     rest = iter(new.resources)
-    return all(any(_same(resource, candidate) for candidate in rest) for resource in old.resources)
+    return all(any(_same(resource, candidate, nodes) for candidate in rest) for resource in old.resources)
 
 
-def _same(one: ResourceConfig, other: ResourceConfig) -> bool:
-    return (one.name, one.kind, one.options) == (other.name, other.kind, other.options)
+def _same(one: ResourceConfig, other: ResourceConfig, nodes: set[str]) -> bool:
+    """nodes: where it may be running. The interface of any other node may change."""
+    named_alike = (one.name, one.kind) == (other.name, other.kind)
+    return named_alike and all(one.on(node).options == other.on(node).options for node in nodes)
 
 
 def impossible(old: Config, new: Config) -> list[Problem]:

@@ -169,6 +169,7 @@ def without_node(text: str, node: str) -> str:
             raise EditError(f"group {name} may run on {node} alone: first give it another node, or take it out")
         group["nodes"].remove(node)
     _take_off_links(root, node)
+    _take_off_resources(root, node)
     for name in [name for name, device in root.get("fence", {}).items() if device.get("node") == node]:
         del root["fence"][name]
         leave_sites(root, "devices", name)
@@ -188,6 +189,13 @@ def _take_off_links(root: Any, node: str) -> None:
         for key in ("interface", "device"):
             if isinstance(table.get(key), Mapping) and node in table[key]:
                 del table[key][node]
+
+
+def _take_off_resources(root: Any, node: str) -> None:
+    for group in root.get("group", {}).values():
+        for resource in group.get("resource", ()):
+            if isinstance(resource.get("interface"), Mapping) and node in resource["interface"]:
+                del resource["interface"][node]
 
 
 def with_arbiter(text: str, addresses: Sequence[str], identity: str) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 from hamgr.config import durations
 from hamgr.config.addresses import check_name, free_name
 from hamgr.config.kinds import Kind, Kinds, Option
-from hamgr.config.model import GroupConfig, ResourceConfig
+from hamgr.config.model import BY_NODE, GroupConfig, ResourceConfig
 from hamgr.config.problems import describe
 from hamgr.config.table import Table, did_you_mean, either
 from hamgr.config.tables import capacity
@@ -52,7 +52,7 @@ def read(
             if node not in nodes:
                 allowed = either(nodes) + table.mistakes.meant(node, nodes)
                 table.mistakes.note(table.key("nodes"), describe(node), allowed)
-        resources = _resources(table, kinds)
+        resources = _resources(table, kinds, {node: not where or node in where for node in nodes})
         needs = capacity.read(table, "needs", 1)
         capacity.check(table, needs, where, nodes)
         decides = Mode(table.choice("mode", mode.value, [one.value for one in Mode]))
@@ -166,7 +166,8 @@ def _others(table: Table, key: str, name: str, groups: Collection[str]) -> tuple
     return others
 
 
-def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
+def _resources(group: Table, kinds: Kinds | None, may_run: Mapping[str, bool]) -> tuple[ResourceConfig, ...]:
+    """may_run: for each node, whether the group may run there."""
     found: list[ResourceConfig] = []
     names: set[str] = set()
     for table in group.array("resource", required=f"at least one resource [[{group.path}.resource]]"):
@@ -181,7 +182,7 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
         said = {key: table.optional_duration(key) for key in _TIMEOUTS}
         timeouts = _TIMEOUTS
         if kinds is not None and kind in kinds:
-            options = _options(table, kinds[kind])
+            options = _options(table, kinds[kind], may_run)
             table.finish()
             if None in said.values():
                 timeouts = {**timeouts, **kinds[kind].advised_timeouts(options)}
@@ -192,14 +193,24 @@ def _resources(group: Table, kinds: Kinds | None) -> tuple[ResourceConfig, ...]:
     return tuple(found)
 
 
-def _options(table: Table, kind: Kind) -> dict[str, Any]:
+def _options(table: Table, kind: Kind, may_run: Mapping[str, bool]) -> dict[str, Any]:
     options: dict[str, Any] = {}
     for option in kind.options:
+        if option.name == BY_NODE and isinstance(table.values.get(BY_NODE), dict):
+            options[BY_NODE] = _by_node(table.table(BY_NODE), option, may_run)
+            continue
         table.respell(option.name, option.words)
         value = table.take(option.name, option.default, _converter(table, option), _required(option))
         if value is not None:
             options[option.name] = value
     return options
+
+
+def _by_node(table: Table, option: Option, may_run: Mapping[str, bool]) -> dict[str, str]:
+    wanted = "an interface for each node that may run the group"
+    found = {node: table.take(node, "", _converter(table, option), wanted if may_run[node] else "") for node in may_run}
+    table.finish()
+    return {node: value for node, value in found.items() if value}
 
 
 def _required(option: Option) -> str:

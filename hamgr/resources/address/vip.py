@@ -44,7 +44,7 @@ class Vip:
     """Options: as `hamgr.resources.address.kind` declares them."""
 
     def __init__(self, config: ResourceConfig, surroundings: Surroundings) -> None:
-        options = config.options
+        options = config.on(surroundings.node).options
         self._name = config.name
         self._address, _ = parse(str(options["address"]))
         self._interface = str(options.get("interface", ""))

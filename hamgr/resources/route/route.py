@@ -22,7 +22,7 @@ class RouteResource:
     """Options: as `hamgr.resources.route.kind` declares them."""
 
     def __init__(self, config: ResourceConfig, surroundings: Surroundings) -> None:
-        options = config.options
+        options = config.on(surroundings.node).options
         via, source = str(options.get("via", "")), str(options.get("source", ""))
         self._wanted = Wanted(
             target(str(options["to"]), via or source),

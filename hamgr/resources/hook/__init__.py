@@ -1,0 +1,1 @@
+"""Hooks: commands that hamgr runs when a group comes to a node or leaves it."""
