@@ -54,14 +54,19 @@ _WITHOUT_ON = {
 """Agents that can't switch a node on again, and what comes of it."""
 
 
+def _unprotected(config: Config) -> list[str]:
+    """The nodes whose groups wait for an administrator when they fail. No watchdog counts in a two_node cluster."""
+    watched = () if config.spec.two_node else config.watchdogs
+    return [node.name for node in config.spec.nodes if node.fence_levels == 0 and node.name not in watched]
+
+
 def warnings(config: Config) -> Iterator[tuple[str, str]]:
-    for node in config.spec.nodes:
-        if node.fence_levels == 0:
-            yield (
-                f"node.{node.name}",
-                f"no fence device for node {node.name}. If it fails, its groups stay down until you run `hamgr fence "
-                f'ack {node.name}`. Add [fence.NAME] with node = "{node.name}"',
-            )
+    for node in _unprotected(config):
+        yield (
+            f"node.{node}",
+            f"no fence device for node {node}. If it fails, its groups stay down until you run `hamgr fence "
+            f'ack {node}`. Add [fence.NAME] with node = "{node}"',
+        )
     for device in config.fence_devices:
         yield from _of_device(config, device)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hamgr.config.advice import arbiters, fences
+from hamgr.config.advice import arbiters, fences, promotion
 from hamgr.config.advice.networks import usual_network
 from hamgr.config.durations import show
 from hamgr.config.model import Config, LinkConfig, SelfFence
@@ -17,7 +17,7 @@ def warnings(config: Config) -> list[ConfigWarning]:
     """All of them, in the order of the file's sections."""
     found = (
         *(_doubts, _votes, arbiters.warnings, _timing, _links, _self_fencing),
-        *(fences.warnings, fences.delays, fences.passwords, _groups, sites.warnings),
+        *(fences.warnings, fences.delays, fences.passwords, _groups, promotion.warnings, sites.warnings),
     )
     return [ConfigWarning(config.path, key, text) for check in found for key, text in check(config)]
 

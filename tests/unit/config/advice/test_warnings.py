@@ -193,3 +193,24 @@ def test_two_nodes_that_shoot_at_once_are_said(tmp_path: Path) -> None:
     ]
     apart = text.replace('node = "a"\nagent', 'node = "a"\ndelay = "3s"\nagent')
     assert not [line for line in warned(tmp_path, apart) if "neither node waits" in line]
+
+
+def test_a_watchdog_replaces_a_fence_device_only_where_it_counts(tmp_path: Path) -> None:
+    watchdog = '[node.b]\nwatchdog = "/dev/watchdog"\nwatchdog_timeout = "10s"'
+    text = without(EXAMPLE, "fence.bmc-b").replace("[node.b]", watchdog)
+    assert warned(tmp_path, text) == []
+    assert any("no fence device for node b" in one for one in warned(tmp_path, without(text, "arbiter")))
+
+
+@pytest.mark.parametrize(
+    ("agent", "promotable", "count"),
+    [
+        ("ocf:heartbeat:pgsql", "true", 1),
+        ("heartbeat/galera", "true", 1),
+        ("pgsql", "false", 0),
+        ("own:pgsql", "true", 0),
+    ],
+)
+def test_agents_that_only_pacemaker_can_promote(tmp_path: Path, agent: str, promotable: str, count: int) -> None:
+    group = f'\n[[group.db.resource]]\nkind = "ocf"\nagent = "{agent}"\npromotable = {promotable}\n'
+    assert sum("needs Pacemaker" in one for one in warned(tmp_path, EXAMPLE + group)) == count
