@@ -37,7 +37,7 @@ class Heartbeat:
 
     coordinator: whom the sender follows in `epoch` ("" for none). stored: the stamp of the cluster state that the
     sender has on disk. load: the sum of the priorities of the groups that it runs. running: those groups, for the
-    status on every node; nothing is decided by it. config: the digest of the configuration that the sender runs with.
+    status and for hooks; no takeover relies on it. config: the digest of the configuration that the sender runs with.
     staged: of the one that it has on disk and could switch to, as long as what that changes is stopped there. applied:
     the version of the last pushed one that its file was brought to. hears: the sender, and whom it hears
     and is heard by (empty: it does not say, as of two nodes). mesh: the largest set of nodes that all hear each other,

@@ -534,6 +534,13 @@ class Node:
         the lease holds, and nobody works on the cluster."""
         return not self.condemned and self.leases.may_start(now) and self.own_groups.may_mend(group)
 
+    def is_reserve(self, group: str) -> bool:
+        """Whether the group shall stay stopped here, and another node says that it runs it."""
+        if self.condemned or self.condition.leaving or not self.own_groups.released(group):
+            return False
+        beats = (self.membership.peers[name].heartbeat for name in self.membership.alive())
+        return any(beat is not None and group in beat.running for beat in beats)
+
     def status(self, now: float) -> Status:
         """What this node knows now; the coordinator knows most."""
         return self._report.status(now)

@@ -56,4 +56,5 @@ def _surroundings(config: Config, host: Host, health: Health, group: str) -> Sur
         hindered=functools.partial(health.hindered, group),
         unready=functools.partial(host.group_unready, group),
         node_addresses={ip: name for link in config.links for name, ip in link.addresses.items()},
+        is_reserve=functools.partial(node.is_reserve, group),
     )

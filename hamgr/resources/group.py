@@ -6,18 +6,20 @@ import asyncio
 import contextlib
 import functools
 import logging
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from typing import TypeVar
 
 from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
 from hamgr.guard.orders import Order
 from hamgr.machine.spare import NotAsked, insist, lack
+from hamgr.resources.group_hooks import GroupHooks
 from hamgr.resources.kinds import RESOURCE_KINDS
 from hamgr.resources.resource import (
     Explaining,
     Guarded,
     Looking,
+    Notified,
     Resource,
     ResourceError,
     ResourceStatus,
@@ -74,6 +76,12 @@ class GroupRunner:
         self._members: list[Member] = [
             (resource, RESOURCE_KINDS[resource.kind].build(resource, surroundings)) for resource in config.resources
         ]
+        # Asked of the kind first: a look at a protocol takes long, and a node may have a thousand groups.
+        hooks = {one.name: hook for one, hook in self._members if one.kind == "hook" and isinstance(hook, Notified)}
+        self._hook_names = tuple(hooks)
+        self._hooks = GroupHooks(tuple(hooks.values()), surroundings, record)
+        self._reserve: asyncio.Task[None] | None = None
+        self._hands_off = surroundings.hands_off
         self._report = report
         self._waits = waits
         self._complete = complete
@@ -131,6 +139,11 @@ class GroupRunner:
         # Also those that were ended before, and are not done yet: what they began must be gone before this begins.
         # They are not cancelled once more, which would keep them from clearing up.
         older = set(self._unfinished)
+        if self._reserve is not None and operation == self._probe:
+            older.discard(self._reserve)  # an election neither interrupts it nor waits for it
+        elif self._reserve is not None:
+            self._reserve.cancel()
+            self._reserve = None
         self._task = self._spawn(self._run(operation, older))
 
     def _spawn(self, work: Coroutine[None, None, None]) -> asyncio.Task[None]:
@@ -155,6 +168,8 @@ class GroupRunner:
             state, detail = GroupState.FAILED, "; ".join(f"{name}: {why}" for name, why in self._lost.items())
         if state is GroupState.STARTED:
             self._monitors = [self._spawn(self._monitor(member)) for member in self._members]
+        if state is GroupState.STOPPED and self._hooks.owe_reserve and (self._reserve is None or self._reserve.done()):
+            self._reserve = self._spawn(self._hooks.reserve())
         self._report(self._name, state, detail)
 
     async def _asked(self, name: str, ask: Callable[[], Awaitable[T]]) -> T:
@@ -202,20 +217,34 @@ class GroupRunner:
     async def _probe(self) -> tuple[GroupState, str]:
         found: dict[str, ResourceStatus] = {}
         problems = []
-        for config, resource in self._members:
-            status, problem = await self._asked(config.name, functools.partial(status_of, config, resource))
-            found[config.name] = status
-            if problem:
-                problems.append(f"{config.name}: {problem}")
+
+        async def look(members: Iterable[Member]) -> None:
+            for config, resource in members:
+                status, problem = await self._asked(config.name, functools.partial(status_of, config, resource))
+                found[config.name] = status
+                if problem:
+                    problems.append(f"{config.name}: {problem}")
+
+        await look(member for member in self._members if member[0].name not in self._hook_names)
+        if hooks := [member for member in self._members if member[0].name in self._hook_names]:
+            runs, first = ResourceStatus.RUNNING in self._owned(found), hooks[0][0]
+            await self._asked(first.name, lambda: timed(self._hooks.follow(runs), first.monitor_timeout, "status"))
+            await look(hooks)
         states = set(found.values())
         if states == {ResourceStatus.RUNNING}:
+            if self._record is not None and not self._hands_off():
+                with contextlib.suppress(NotAsked):
+                    await timed(self._record.found_running(), DISK_WAIT, "noting the adoption")
             return GroupState.STARTED, ""
-        # A check that finds an answer owns nothing here: what it asks may run on every node from the boot on.
-        owned = {found[config.name] for config, resource in self._members if not isinstance(resource, Looking)}
-        if (owned or states) == {ResourceStatus.STOPPED}:
+        if (self._owned(found) or states) == {ResourceStatus.STOPPED}:
             return GroupState.STOPPED, ""
         told = ", ".join(f"{name} is {status.value}" for name, status in found.items())
         return GroupState.FAILED, "; ".join([told, *problems])
+
+    def _owned(self, found: dict[str, ResourceStatus]) -> set[ResourceStatus]:
+        """A check that finds an answer owns nothing here: what it asks may run on every node from the boot on."""
+        checks = {config.name for config, resource in self._members if isinstance(resource, Looking)}
+        return {status for name, status in found.items() if name not in checks}
 
     async def _monitor(self, member: Member) -> None:
         config, resource = member
@@ -254,7 +283,7 @@ class GroupRunner:
 
     async def close(self) -> None:
         """End what is under way, without stopping any resource."""
-        for task in (self._preparation, self._task, *self._monitors):
+        for task in (self._preparation, self._task, self._reserve, *self._monitors):
             if task is not None:
                 task.cancel()
         preparation = (self._preparation,) if self._preparation is not None else ()

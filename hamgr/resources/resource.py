@@ -88,6 +88,24 @@ class Lasting(Protocol):
         """End that too. Raises ResourceError."""
 
 
+@runtime_checkable
+class Notified(Protocol):
+    """A resource that knows only what its group tells it (`hamgr.resources.group_hooks`)."""
+
+    @property
+    def owes_reserve(self) -> bool:
+        """It is stopped, and has something to do when another node has the group."""
+
+    async def reserve(self) -> None:
+        """Do that. It reports a failure itself."""
+
+    async def presume(self, started: bool) -> None:
+        """Whether another manager seems to have started it. The status follows, but nothing is stored."""
+
+    async def adopt(self) -> None:
+        """Store a presumed start."""
+
+
 def _tell_nobody(kind: Kind, text: str) -> None:
     return
 
@@ -122,6 +140,7 @@ class Surroundings:
     it can: until then the group is not brought here; with True, when it is about to be ready, that holds only for a
     group that runs elsewhere.
     node_addresses: of all nodes on all links, each with the node that has it.
+    is_reserve: whether the group is stopped here, shall stay so, and runs on another node. False in maintenance.
     """
 
     cluster: str = ""
@@ -137,6 +156,7 @@ class Surroundings:
     hindered: Callable[[str, str], None] = _unhindered
     unready: Callable[[str, str, bool], None] = _ready
     node_addresses: Mapping[str, str] = field(default_factory=dict)
+    is_reserve: Callable[[], bool] = _never
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,9 @@ from hamgr.state.store import StateStore
 NOTED = "starts_noted"
 """The number of the last daemon that wrote its starts down, in the store. One of an older version did not."""
 
+ADOPTED = "adopted"
+"""hamgr manages the group here, but did not start it."""
+
 
 class StartRecord:
     """Of one group."""
@@ -29,6 +32,7 @@ class StartRecord:
         self._mark = StartMark(Surroundings(group=group, state_dir=state_dir), "")
         self._turn = threading.Lock()
         self._newest = 0
+        self._found = False
 
     async def reserve(self) -> None:
         await asyncio.to_thread(self._mark.reserve)
@@ -43,6 +47,22 @@ class StartRecord:
         self._newest += 1
         number = self._newest
         await self._mark.write_if_it_can(lambda: self._write(ENDED, number))
+
+    async def found_running(self) -> None:
+        """Outside maintenance. A hook that the group gets later can't have been started by another manager."""
+        if not self._newest and not self._found:
+            self._found = True
+            await self._mark.write_if_it_can(self._adopt)
+
+    def _adopt(self) -> None:
+        if not self._mark.read():
+            self._write(ADOPTED, 0)
+
+    async def is_blank(self) -> bool:
+        """Whether hamgr has surely not started, stopped or adopted the group here since the boot."""
+        with contextlib.suppress(ResourceError):
+            return not self._newest and not await asyncio.to_thread(self._mark.read)
+        return False
 
     def _write(self, text: str, number: int) -> None:
         """A disk that hung may come to an older word later than to a newer one."""

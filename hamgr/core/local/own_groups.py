@@ -182,6 +182,12 @@ class OwnGroups:
         ordered = group.instruction is Instruction.RUN and not group.barred
         return ordered and not self.hands_off and group.state is GroupState.STARTED and group.busy is Busy.IDLE
 
+    def released(self, name: str) -> bool:
+        """It is stopped here, and shall stay so."""
+        group = self.groups[name]
+        idle = group.state is GroupState.STOPPED and group.busy is Busy.IDLE
+        return idle and group.instruction is Instruction.RELEASE and not self.hands_off
+
     def reports(self) -> tuple[GroupReport, ...]:
         failed = sorted((group.failure_at, name) for name, group in self.groups.items() if group.failure)
         left_out = {name for _at, name in failed[:-FAILURES_KEPT]}

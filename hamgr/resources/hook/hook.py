@@ -139,7 +139,8 @@ class Hook:
         if self._strict and action != "reserve":
             raise ResourceError(problem)
         where = f"hook {self._config.name} of {self._around.group} on {self._around.node}"
-        self._around.tell(Kind.WARNING, f"the {action} command of {where} failed: {problem}. {CONSEQUENCES[action]}")
+        text = f"the {action} command of {where} failed: {problem}. {CONSEQUENCES[action]}"
+        self._around.tell(Kind.GROUP_FAILED, text)  # alerts do not send a warning by default
 
     async def _problem_of(self, command: list[str], until: float) -> str:
         """Run it; "" if it succeeded. It notes its process, so that the guard or the next hamgrd can end it."""
