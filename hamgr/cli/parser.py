@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from hamgr import __version__
+from hamgr.cli.importing import options as import_options
 from hamgr.cli.setup import options as setup_options
 from hamgr.machine import arguments
 
@@ -167,8 +168,10 @@ def _add_setup(command: _Commands) -> None:
     join.add_argument("--node", default="", help="this node's name (default: the host name)")
     join.add_argument("--identity", type=Path, metavar="FILE", help="default: /etc/hamgr/arbiter.identity")
     join.add_argument("--write", action="store_true", help="also add [arbiter] to this node's configuration")
-    _import_arguments(
-        command("import", "cli.linuxha_import:import_directory", "turn Heartbeat's files into a hamgr.toml", json=False)
+    import_options.add_arguments(
+        command(
+            "import", "cli.importing.command:import_files", "convert the files of Heartbeat or keepalived", json=False
+        )
     )
     _key_arguments(command("key", "cli.keys:key", "create, list and change the cluster's keys"))
     tls = command("tls", "cli.tls:tls", "create certificates for gRPC links", json=False)
@@ -245,14 +248,6 @@ def _key_arguments(key: argparse.ArgumentParser) -> None:
     )
     key.add_argument("--method", default="hmac-sha256", help="(new) hmac-sha256, blake2s, sha1 or chacha20-poly1305")
     key.add_argument("--force", action="store_true", help="go ahead even if that cuts off another node")
-
-
-def _import_arguments(one: argparse.ArgumentParser) -> None:
-    one.add_argument("directory", type=Path, nargs="?", metavar="DIR", help="directory of ha.cf (default: /etc/ha.d)")
-    one.add_argument("-o", "--output", type=Path, metavar="FILE", help="write a new file instead of printing")
-    one.add_argument("--key-file", type=Path, metavar="FILE", help="create this key file from authkeys")
-    one.add_argument("--force", action="store_true", help="overwrite the output file")
-    one.add_argument("--node", default="", help="this node's name (default: the host name)")
 
 
 class _NodeAndSelection(argparse.Action):

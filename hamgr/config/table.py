@@ -31,6 +31,9 @@ MOST_MISTAKES = 1000
 """The reading stops here: a generated file can have millions."""
 
 _LONGEST_NAME = 200
+MARK = "TODO"
+"""The key of an open question of `hamgr import`. More of them in a table are TODO-2 and so on."""
+
 _BARE_KEY = re.compile(r"[A-Za-z0-9_-]+")
 
 
@@ -234,7 +237,10 @@ class Table:
     def finish(self) -> None:
         """Note every key that no reader asked for."""
         for name in self.values:
-            if name not in self._known:
+            if name.partition("-")[0] == MARK:
+                allowed = "a file without this line. Do what it says, then delete it"
+                self.mistakes.note(self.key(name), "an open question of `hamgr import`", allowed)
+            elif name not in self._known:
                 allowed = "one of " + ", ".join(self._known) + self.mistakes.meant(name, self._known)
                 self.mistakes.note(self.key(name), "an unknown key", allowed if self._known else "no key here")
 

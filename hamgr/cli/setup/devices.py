@@ -28,7 +28,7 @@ from hamgr.machine.agent_xml import MetadataError
 from hamgr.machine.text import read_password
 
 IPMI = "fence_hamgr_ipmi"
-_SHORT = {"ipmi": IPMI, "manual": MANUAL, "ssh": "fence_hamgr_ssh"}
+SHORT_NAMES = {"ipmi": IPMI, "manual": MANUAL, "ssh": "fence_hamgr_ssh"}
 _LOGIN = re.compile("username|login|pass.*|identity_file|known_hosts|ipport|lanplus|cipher|privlvl|auth|ssl.*")
 """Options that a new device inherits. None of them says which machine is switched."""
 
@@ -57,9 +57,9 @@ class DeviceQuestions:
             " until you confirm that the lost node is off."
         )
         usual = min(self._devices, key=lambda one: one.level).agent if self._devices else IPMI
-        default = next((short for short, agent in _SHORT.items() if agent == usual), usual)
+        default = next((short for short, agent in SHORT_NAMES.items() if agent == usual), usual)
         kind = self._dialogue.ask("Fence devices", "--fence", self._kind, default, self._check_agent)
-        agent = _SHORT.get(kind.lower(), kind)
+        agent = SHORT_NAMES.get(kind.lower(), kind)
         parameters = self._parameters(agent)
         # This node's own device may not answer it. It comes last, when the login is known to work.
         for node in sorted(nodes, key=lambda name: name == self._me):
@@ -67,7 +67,7 @@ class DeviceQuestions:
         return [device for node in nodes for device in self._devices if device.node == node]
 
     def _check_agent(self, kind: str) -> str:
-        found = find_agent(self._config, _SHORT.get(kind.lower(), kind))
+        found = find_agent(self._config, SHORT_NAMES.get(kind.lower(), kind))
         # Setup runs the agent, and "reboot" is a program too.
         is_agent = found is not None and (found.name.startswith("fence") or kind.startswith("/"))
         return "" if is_agent else "ipmi, manual, or a fence agent that is installed here"
@@ -113,7 +113,7 @@ class DeviceQuestions:
         more = shlex.join(self._more[node])
         if more or ask_more:
             question = f"Options for {what} besides address and login, as NAME=VALUE"
-            more = ask(question, "--fence-option", more, NONE, or_none(_check_options))
+            more = ask(question, "--fence-option", more, NONE, or_none(check_options))
         like = next((one.options for one in self._config.fence_devices if one.agent == device.agent), {})
         options = {name: value for name, value in like.items() if _LOGIN.fullmatch(name)}
         options |= dict(word.split("=", 1) for word in shlex.split(more) if word != NONE)
@@ -173,7 +173,7 @@ def _last(values: list[str]) -> str:
     return values[-1] if values else ""
 
 
-def _check_options(answer: str) -> str:
+def check_options(answer: str) -> str:
     with suppress(ValueError):
         options = dict(word.split("=", 1) for word in shlex.split(answer))
         if any("pass" in name and is_secret(name) for name in options):

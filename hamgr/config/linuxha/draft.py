@@ -25,6 +25,8 @@ class Draft:
     once the interfaces of this machine are up. implied: the `ucast` lines for this machine's own addresses that ha.cf
     lacks. has_media: ha.cf names a link, whether or not it became a table."""
 
+    program = "Heartbeat"
+
     def __init__(self) -> None:
         self.tables: dict[str, Any] = {}
         self.origins: dict[str, Line] = {}
@@ -33,6 +35,10 @@ class Draft:
         self.waiting: list[Problem] = []
         self.implied: list[str] = []
         self.has_media = False
+
+    def name_of(self, file: Path) -> str:
+        """In the comments of hamgr.toml."""
+        return file.name
 
     def put(self, line: Line, *path: str, value: Any) -> None:
         """Set the key at `path`; a table is added to one that is there."""
@@ -54,7 +60,7 @@ class Draft:
     def _keep(self, problem: Problem) -> None:
         self.problems.append(problem)
         if len(self.problems) >= MOST_MISTAKES:
-            last = Problem(problem.file, "the file", f"{MOST_MISTAKES} mistakes so far", "a file of Heartbeat")
+            last = Problem(problem.file, "the file", f"{MOST_MISTAKES} mistakes so far", f"a file of {self.program}")
             raise ConfigError((*self.problems, last))
 
     def can_read(self, line: Line) -> bool:

@@ -10,7 +10,6 @@ from typing import Any
 
 from hamgr.config.linuxha.draft import Draft
 from hamgr.config.linuxha.lines import Line
-from hamgr.config.problems import ConfigWarning
 from hamgr.config.table import key_of
 
 WIDTH = 110
@@ -19,13 +18,13 @@ _SECRET = ("stonith", "stonith_host")
 """Directives whose words are not repeated: they may hold a password."""
 
 
-def text_of(draft: Draft, directory: Path) -> str:
-    """A whole file, which loads to the same model as the directory."""
-    lines = [f"# Made by `hamgr import` from {_shown(str(directory))}."]
+def text_of(draft: Draft, source: Path | str) -> str:
+    """A whole file, which loads to the same model as its source."""
+    lines = [f"# Made by `hamgr import` from {_shown(str(source))}."]
     names = [*(name for name in _ORDER if name in draft.tables), *(n for n in draft.tables if n not in _ORDER)]
     for name in names:
         lines += _table(draft, key_of("", name), draft.tables[name])
-    return "\n".join([*lines, *_without_equal(draft.notes), ""])
+    return "\n".join([*lines, *_without_equal(draft), ""])
 
 
 def _table(draft: Draft, path: str, table: Mapping[str, Any]) -> Iterator[str]:
@@ -34,7 +33,7 @@ def _table(draft: Draft, path: str, table: Mapping[str, Any]) -> Iterator[str]:
     below = {name: value for name, value in table.items() if name not in inline}
     if inline or not below:
         yield ""
-        yield from _comment(draft.origins.get(path))
+        yield from _comment(draft, path)
         yield f"[{path}]"
         yield from _keys(draft, path, inline)
     for name, value in below.items():
@@ -42,8 +41,8 @@ def _table(draft: Draft, path: str, table: Mapping[str, Any]) -> Iterator[str]:
         if isinstance(value, dict):
             yield from _table(draft, key, value)
             continue
-        for item in value:
-            yield from ("", f"[[{key}]]")
+        for number, item in enumerate(value, 1):
+            yield from ("", *_comment(draft, f"{key}[{number}]"), f"[[{key}]]")
             yield from _keys(draft, key, item)
 
 
@@ -58,7 +57,7 @@ def _keys(draft: Draft, path: str, values: Mapping[str, Any]) -> Iterator[str]:
     for name, value in values.items():
         key = key_of(path, name)
         origin = draft.origins.get(key)
-        said = f"  # {_said(origin)}" if origin is not None and origin.number else ""
+        said = f"  # {_said(draft, origin)}" if origin is not None and origin.number else ""
         yield f"{key_of('', name)} = {_value(value)}{said}"
 
 
@@ -76,14 +75,15 @@ def _value(value: Any) -> str:
     return str(value)
 
 
-def _comment(origin: Line | None) -> Iterator[str]:
+def _comment(draft: Draft, key: str) -> Iterator[str]:
+    origin = draft.origins.get(key)
     if origin is not None and origin.number:
-        yield f"# {_said(origin)}"
+        yield f"# {_said(draft, origin)}"
 
 
-def _said(origin: Line) -> str:
+def _said(draft: Draft, origin: Line) -> str:
     words = f"{origin.word} ..." if origin.word in _SECRET else origin.text
-    return _shown(f"{origin.file.name} {origin.number}: {words}")
+    return _shown(f"{draft.name_of(origin.file)} {origin.number}: {words}")
 
 
 def _shown(text: str) -> str:
@@ -91,14 +91,14 @@ def _shown(text: str) -> str:
     return "".join(letter if letter.isprintable() else " " for letter in text)
 
 
-def _without_equal(notes: list[ConfigWarning]) -> Iterator[str]:
-    if not notes:
+def _without_equal(draft: Draft) -> Iterator[str]:
+    if not draft.notes:
         return
-    yield from ("", "# hamgr ignores these settings of Heartbeat, or handles them differently:")
-    for note in notes:
+    yield from ("", f"# hamgr ignores these settings of {draft.program}, or handles them differently:")
+    for note in draft.notes:
         yield "#"
         yield from textwrap.wrap(
-            _shown(f"{note.file.name} {note.key}: {note.text}"),
+            _shown(f"{draft.name_of(note.file)} {note.key}: {note.text}"),
             WIDTH,
             initial_indent="# - ",
             subsequent_indent="#   ",

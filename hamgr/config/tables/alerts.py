@@ -126,7 +126,7 @@ def _mail(table: Table) -> MailConfig:
     found = MailConfig(
         host=table.text("host", required="the name or address of a mail server"),
         port=table.number("port", 465 if tls else 587 if user else 25, 1, addresses.HIGHEST_PORT),
-        sender=table.text("from", required=MAILBOX, check=lambda value: "" if _MAILBOX.fullmatch(value) else MAILBOX),
+        sender=table.text("from", required=MAILBOX, check=check_mailbox),
         recipients=_recipients(table),
         starttls=starttls,
         tls=tls,
@@ -191,3 +191,7 @@ def _pairs(table: Table, name: str, keys: re.Pattern[str], allowed: str) -> dict
         return value
 
     return {key: str(text) for key, text in table.take(name, nothing, convert).items()}
+
+
+def check_mailbox(value: str) -> str:
+    return "" if _MAILBOX.fullmatch(value) else MAILBOX

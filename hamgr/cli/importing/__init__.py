@@ -1,0 +1,1 @@
+"""`hamgr import`: turns the files of Heartbeat or keepalived into a hamgr.toml."""

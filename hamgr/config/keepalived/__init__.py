@@ -1,0 +1,1 @@
+"""Turns the keepalived.conf of each node into one hamgr.toml. `build` is the entrance."""
