@@ -112,5 +112,5 @@ system:
 system-vm:
 	@$(NEED); \
 	need qemu-system-x86_64 qemu-system-x86; need busybox busybox-static; need depmod kmod; need dmsetup dmsetup; need sg_persist sg3-utils; need drbdadm drbd-utils; \
-	need mkfs.ext4 e2fsprogs; \
+	need mkfs.ext4 e2fsprogs; need keepalived keepalived; need pgrep procps; \
 	$(INSTALL)
