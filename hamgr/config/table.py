@@ -237,10 +237,12 @@ class Table:
     def finish(self) -> None:
         """Note every key that no reader asked for."""
         for name in self.values:
+            if name in self._known:
+                continue
             if name.partition("-")[0] == MARK:
                 allowed = "a file without this line. Do what it says, then delete it"
                 self.mistakes.note(self.key(name), "an open question of `hamgr import`", allowed)
-            elif name not in self._known:
+            else:
                 allowed = "one of " + ", ".join(self._known) + self.mistakes.meant(name, self._known)
                 self.mistakes.note(self.key(name), "an unknown key", allowed if self._known else "no key here")
 

@@ -15,7 +15,7 @@ def read(reading: Reading, nodes: Sequence[Node]) -> None:
     table = {"command": ["/usr/bin/killall", "-0", "keepalived"], "interval": "2s"}
     name = name_for("balancer", reading.tables.get("health", ()))
     reading.put(line, "health", name, value=table)
-    reading.note(line, f"the new check {name} moves the addresses away from a node whose keepalived has ended")
+    reading.note(line, f"the new check {name} moves the addresses when keepalived ends. It needs killall (psmisc)")
     reals = [real for server in servers for real in server.all("real_server")]
     for down in (one for real in reals for one in real.all("notify_down")):
         text = "if notify_down stops keepalived to move the address, a [health] check of the service is better"

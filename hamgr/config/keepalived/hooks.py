@@ -44,6 +44,10 @@ def resources(reading: Reading, group: Group) -> tuple[list[Resource], list[Reso
         (before if sets_role else after).append((line, _hook(reading, block, found)))
         when = "before the addresses, because it seems to set a database's role" if sets_role else "after the addresses"
         reading.note(line, f"this became a hook that starts {when}. Each script must end within {TIMEOUT}")
+        if sets_role:
+            reading.note(
+                line, "a failed demotion leaves two primaries. If the exit codes are right, add `strict = true`"
+            )
         if not any(one.addresses for one in group.instances):
             reading.note(line, "a hook checks nothing. For a cloud's address, an OCF agent such as awseip is better")
     return before, [one for at, one in enumerate(after) if all(one[1] != other for _, other in after[:at])]
@@ -59,7 +63,9 @@ def _scripts(reading: Reading, node: Node, block: Entry) -> dict[str, Script]:
         for repeated in entries[1:]:
             reading.note(repeated.line, f"keepalived uses only the first {word}, and so does hamgr")
         if entry.args[1:] and found[word].user:
-            reading.note(entry.line, "the word after the script is its user. Arguments belong inside the quotes")
+            is_state = {"master", "backup", "fault", "start", "stop"} & {one.lower() for one in entry.args[1:]}
+            tell = reading.mark if is_state else reading.note
+            tell(entry.line, f"the word after the script of {word} is its user. Arguments belong inside the quotes")
     return found
 
 
@@ -82,7 +88,7 @@ def _hook(reading: Reading, block: Entry, found: Mapping[str, Script]) -> Values
         return [found[one].command(*more) for one, more in ((word, ()), ("notify", told)) if one in found]
 
     leaving, *unused = [word for word in _LEAVING if word in found] or [""]
-    for word in unused:
+    for word in (one for one in unused if found[one].command() != found[leaving].command()):
         reading.note(found[word].line, f"this script is left out. hamgr runs {leaving} whenever the group stops")
     if "notify" in found:
         text = f"the script gets MASTER or BACKUP, never FAULT or STOP. Its priority argument is always {priority}"

@@ -19,7 +19,8 @@ LONGEST_LINE = 16_384
 DEEPEST = 16
 
 QUOTED = r""""(?:\\.|[^"\\])*"|'[^']*'"""
-_CODE = re.compile(rf"(?:{QUOTED}|[^#!])*")
+_CODE = re.compile(rf"(?:{QUOTED}|(?!(?<!\S)//(?!\w+/))[^#!])*")
+"""`//` is no comment for keepalived, but works as one after a value."""
 _PASSWORD = re.compile(rf"\b(auth_pass)[\s=:]+(?!\{{\{{\s|<%=)(?:{QUOTED}|\S)+")
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)(?=\s|$)")
 _TEMPLATE = re.compile(r"\{\{|\{%|<%|\$\{")

@@ -57,6 +57,11 @@ def read_nodes(reading: Reading, files: Mapping[str, Path | None]) -> list[Node]
             reading.problems += error.problems
             continue
         is_named = bool(lines.own_names & set(lines.hosts))
+        if lines.hosts and not any({node, node.partition(".")[0]} & set(lines.hosts) for node in files):
+            allowed = f"the host name of a node ({', '.join(files)}), also if keepalived runs with --config-id"
+            for host, line in lines.hosts.items():
+                reading.wrong(line, f"@{host}", allowed)
+            continue
         for host, line in lines.hosts.items():
             if not any(host in (node, node.partition(".")[0]) for node in files):
                 text = f"no node is named {host}. If it stands for one, write that host name after @ and import again"
@@ -81,6 +86,9 @@ def instances_of(reading: Reading, node: Node) -> list[Instance]:
                     reading.note(item.line, f"{name} is in two sync groups. The first one counts")
                 if all(entry.value != name for entry in entries):
                     reading.note(item.line, f"there is no vrrp_instance {name}, so the group does not have it")
+        for bare in (one for one in sync.block if any(one.word == entry.value for entry in entries)):
+            bare.taken = True
+            reading.mark(bare.line, f"{bare.word} is outside `group {{ }}`, so it does not move with {sync.value}")
     return [_instance(reading, node, entry, syncs.get(entry.value)) for entry in entries]
 
 

@@ -37,16 +37,17 @@ class Reading(Draft):
         super().__init__()
         self.ask, self.script_user = ask, script_user
         self.marks: list[ConfigWarning] = []
-        self._noted: set[tuple[str, str]] = set()
+        self._noted: dict[tuple[str, str], set[Line]] = {}
 
     def name_of(self, file: Path) -> str:
         """Every node's file may be named keepalived.conf."""
         return str(Path(*file.parts[-2:]))
 
     def note(self, line: Line, text: str) -> None:
-        """Once, though most lines are in the file of every node."""
-        if (line.text, text) not in self._noted:
-            self._noted.add((line.text, text))
+        """For one file only, though most lines are in the file of every node."""
+        noted = self._noted.setdefault((line.text, text), set())
+        if line not in noted and next(iter(noted), line).file == line.file:
+            noted.add(line)
             super().note(line, text)
 
     def mark(self, line: Line, text: str, table: Values | None = None) -> None:
@@ -59,7 +60,7 @@ class Reading(Draft):
     def number(self, entry: Entry | None, default: float, lowest: float, highest: float) -> float:
         if entry is None:
             return default
-        # Old versions of keepalived use atoi(), so files with "2s" and "2;" are at work.
+        # keepalived reads "2s" as 2.
         match = re.fullmatch(r"([-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+))s?;?", entry.value)
         if not match or not lowest <= float(match[1]) <= highest:
             self.wrong(entry.line, describe(entry.value), f"a number from {lowest:g} to {highest:g}")

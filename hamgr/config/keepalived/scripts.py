@@ -22,8 +22,9 @@ DEFAULT_USER = "keepalived_script"
 _PROGRAMS = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
 _SHELL = re.compile(r"[|&;<>`]|\$\(|^\s*(?:exit|if|!|\[\[|\w+=\S*)\s")
 _RUNS_A_FILE = re.compile(r"(?:ba|da|z|k)?sh|python[\d.]*|perl|ruby|php|sudo|env|timeout|flock|nice")
-_DAEMON = re.compile(r"(?<![\w-])keepalived(?:\.service|\.pid)?(?![\w/.-])", re.IGNORECASE)
+_DAEMON = re.compile(r"(?<![\w-])(?<!/etc/)(?<!/log/)keepalived(?:\.service|\.pid)?(?![\w/.-])", re.IGNORECASE)
 _ENDS = re.compile(r"\b(?:stop|restart|disable|(?:kill|pkill|killall|killproc)(?!\s+-(?:s\s*)?0))\b")
+_LOOKS = re.compile(r"""\b(?:systemctl|service|init\.d|ps|pid|pidof|p?grep|p?kill|killall)\b|=\S*keepalived["']?$""")
 _PRINTS = re.compile(r"""\b(?:echo|logger|printf)\b(?:"[^"]*"|'[^']*'|[^;&|"'])*""")
 
 
@@ -49,7 +50,7 @@ class Script:
         """For a message; "" if the script does not depend on keepalived."""
         rows = [(place, code) for place, row in self.rows if _DAEMON.search(code := _PRINTS.sub("", row))]
         stops = [f"{place} stops keepalived" for place, code in rows if _ENDS.search(code)]
-        return next(iter(stops or [f"{place} uses keepalived" for place, _ in rows]), "")
+        return next(iter(stops or [f"{place} uses keepalived" for place, code in rows if _LOOKS.search(code)]), "")
 
 
 def shell(text: str) -> list[str]:
@@ -59,7 +60,7 @@ def shell(text: str) -> list[str]:
 def words_of(text: str) -> list[str]:
     """A command with an absolute program. Raises ValueError."""
     program, *args = shlex.split(text)
-    if _SHELL.search(re.sub(QUOTED, "", text)):
+    if _SHELL.search(re.sub(rf"{QUOTED}|://[^\s|>]+", "", text)):
         return shell(text)
     if "/" in program:
         return [str(HOME / program), *args]
@@ -74,7 +75,7 @@ def read(reading: Reading, node: Node, line: Line, text: str, user: Sequence[str
         reading.wrong(line, "an empty command, or a quote that is not closed", "a command in double quotes")
         return Script(line, ["/bin/false"], (), [])
     if words == shell(text):
-        reading.note(line, "this command has shell syntax, so hamgr runs it in a shell. keepalived 2 may not have")
+        reading.note(line, "this command has shell syntax, so hamgr runs it in a shell. keepalived 2 does not")
     elif not shlex.split(text)[0].startswith("/") and not os.path.exists(words[0]):
         reading.note(line, f"{words[0]} is a guess, because this machine lacks the program. Check the path")
     rows = [("the command", text)]

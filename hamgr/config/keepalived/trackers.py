@@ -60,10 +60,10 @@ def _tracker(reading: Reading, node: Node, kind: str, entry: Entry, own_weight: 
     script = None
     if kind == "track_script":
         said, user = entry.one("script") or Entry(entry.line, "script"), entry.one("user")
-        text = " ".join([said.value, *map(shlex.quote, said.args[1:])])
         if said.args[1:]:
-            reading.note(said.line, "hamgr passes the arguments outside the quotes too. keepalived may not have")
-        script = scripts.read(reading, node, said.line, text, user.args if user else ())
+            text = f"keepalived ignores the arguments of {entry.value} outside the quotes. Add them if you meant them"
+            reading.mark(said.line, text)
+        script = scripts.read(reading, node, said.line, said.value, user.args if user else ())
         values = {"command": script.command(), **_times(reading, entry)}
     elif kind == "track_process":
         values = _process(reading, entry)
