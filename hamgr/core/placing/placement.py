@@ -124,6 +124,9 @@ class Placing:
                     return stays
             lightness: dict[str, Lightness] = {node: self.room.lightness(group, node) for node in able}
             return min(able, key=lambda node: lightness[node])
+        too_new, bound_for = situation.too_new.get(name, ()), self.targets.get(name, "")
+        if not owner and able[0] in too_new and bound_for in able and bound_for not in too_new:
+            return bound_for  # it has no owner between its stop and its start, but the delay still holds
         return self._going_home(group, able, owner) if owner in able else able[0]
 
     def _going_home(self, group: GroupSpec, able: Sequence[str], owner: str) -> str:
