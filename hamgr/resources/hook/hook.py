@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import enum
+import shlex
 from concurrent.futures import ThreadPoolExecutor
 
 from hamgr.config.model import ResourceConfig
@@ -28,7 +29,6 @@ class State(enum.StrEnum):
 GUARDS_STOP = f"""{{ read -r life; read -r state; }} <"$HAMGR_MARK" &&
 case "$life/$state" in "$HAMGR_LIFE/{State.BEGUN}" | "$HAMGR_LIFE/{State.STARTED}") ;; *) exit 0 ;; esac
 printf '%s\\n{State.BEGUN}\\n' "$HAMGR_LIFE" 1<>"$HAMGR_MARK"
-exec "$@"
 """
 """The guard has the same orders on every node, so the mark decides. The next hamgrd must not find the hook started."""
 
@@ -65,9 +65,10 @@ class Hook:
         self.reason = ""
 
     def emergency(self) -> list[orders.Order]:
-        told = {"HAMGR_MARK": str(self._mark.path), "HAMGR_LIFE": machine_life(), "HAMGR_HOOK": GUARDS_STOP}
-        # The guard logs the command, so the script is in a variable.
-        command = ["/bin/sh", "-c", 'eval "$HAMGR_HOOK"', "hook", *words(self._config, "stop")]
+        script = f"{GUARDS_STOP}exec {shlex.join(words(self._config, 'stop'))}"
+        told = {"HAMGR_MARK": str(self._mark.path), "HAMGR_LIFE": machine_life(), "HAMGR_HOOK": script}
+        # The guard logs the command, so the script is in a variable. Its arguments may hold a password.
+        command = ["/bin/sh", "-c", 'eval "$HAMGR_HOOK"', "hook", self._config.name]
         return [
             (orders.SESSION, str(self._process_mark.path)),
             orders.run(self._config.stop_timeout, (environment(self._config) | told).items(), command),
@@ -144,6 +145,7 @@ class Hook:
 
     async def _problem_of(self, command: list[str], until: float) -> str:
         """Run it; "" if it succeeded. It notes its process, so that the guard or the next hamgrd can end it."""
+        program = command[0] if command else "an earlier command"  # the arguments may hold a password
         try:
             async with asyncio.timeout_at(until):
                 await self._earlier.end_earlier()
@@ -153,12 +155,12 @@ class Hook:
                 noted = [str(self._process_mark.path), machine_life()] if await _written(self._process_mark, "") else []
                 finished = await run(command, environment(self._config), unkilled=self._unkilled, noted=noted)
         except TimeoutError:
-            return f"{' '.join(command)} did not end in time and was killed"
+            return f"{program} did not end in time and was killed"
         except ResourceError as error:
             return str(error)
         # The guard must not kill what the command left running on purpose.
         _disk.submit(self._process_mark.clear)
-        return f"{' '.join(command)} {finished}" if finished.code else ""
+        return f"{program} {finished}" if finished.code else ""
 
 
 def _deadline(timeout: float) -> float:

@@ -168,3 +168,10 @@ async def test_a_hook_that_a_push_adds_to_a_running_group_is_not_adopted(node: N
     node.maintenance = True
     node.new_daemon()
     assert await node.do("probe") == "FAILED"
+
+
+async def test_no_message_has_the_arguments_of_a_command(node: Node) -> None:
+    node.new_daemon(start="false -a SECRET", stop="exec sleep 60 # SECRET", stop_timeout=3)
+    await node.do("start", "stop")
+    assert len(node.alerts) == 2
+    assert "SECRET" not in str([node.alerts, ending.end(node.runners[0].emergency()[-1:])])
