@@ -28,10 +28,10 @@ GUARD_SUFFIX = ".guard"
 DEFAULT_SYSRQ_TRIGGER = Path("/proc/sysrq-trigger")
 
 OptionValue = str | int | float | bool | list[str] | dict[str, str]
+"""The value of one option of a resource."""
 
 BY_NODE = "interface"
 """The option of a resource that may be a table with a value for each node."""
-"""The value of one option of a resource."""
 
 
 class SelfFence(enum.Enum):

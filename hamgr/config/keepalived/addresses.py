@@ -51,7 +51,7 @@ def _merged(reading: Reading, group: Group, by_node: Mapping[str, Resource]) -> 
         each = {node: one.get(key) for node, (_, one) in by_node.items()}
         if len(set(each.values())) == 1:
             continue
-        if key == "interface" and values["kind"] == "vip" and all(each.values()):
+        if key == "interface" and "via" not in values and all(each.values()):
             merged[key] = {node: each.get(node, each[first]) for node in group.table["nodes"]}
         elif key == "label" or (key == "interface" and "via" in values):
             merged.pop(key, None)

@@ -57,6 +57,7 @@ class Entry:
 def tree(draft: Draft, file: Path, lines: Iterable[tuple[Line, str]]) -> Entry:
     """Raises ConfigError."""
     path = [Entry(nowhere(file, "the file"), "")]
+    continued = False
     for at, text in lines:
         words: list[str] = []
         for token in (*_TOKEN.findall(text), ""):
@@ -64,7 +65,7 @@ def tree(draft: Draft, file: Path, lines: Iterable[tuple[Line, str]]) -> Entry:
                 words.append(token)
                 continue
             if words and path[-1].word != "authentication":
-                path[-1].block.append(_entry(draft, at, words))
+                path[-1].block.append(_entry(draft, at, words, continued))
             words = []
             if token == "{":
                 if not path[-1].block or len(path) > DEEPEST:
@@ -74,14 +75,16 @@ def tree(draft: Draft, file: Path, lines: Iterable[tuple[Line, str]]) -> Entry:
                 if len(path) == 1:
                     raise fatal(at, "a `}` that closes no block", "one `}` for each `{`")
                 path.pop()
+        continued = text.endswith("\\") or '"' in re.sub(QUOTED, "", text)
     if path[1:]:
         raise fatal(path[-1].line, f"no `}}` that closes {path[-1].line.word}", "one `}` for each `{`")
     return path[0]
 
 
-def _entry(draft: Draft, at: Line, tokens: list[str]) -> Entry:
+def _entry(draft: Draft, at: Line, tokens: list[str], continued: bool) -> Entry:
+    """continued: it may be the rest of a command, so its first word may be a password."""
     word, *args = (re.sub(QUOTED, lambda text: text[0][1:-1].replace('\\"', '"'), token) for token in tokens)
-    shown = re.split(r"[=\s]", word)[0] or "?"
+    shown = "?" if continued or word.startswith("-") else re.split(r"[=\s]", word)[0] or "?"
     line = Line(at.file, at.number, shown, args[0] if args and word in _NAMED else "")
     if any('"' in re.sub(QUOTED, "", token) for token in tokens):
         draft.wrong(line, "a quote that is not closed", "both quotes on one line")

@@ -19,6 +19,8 @@ TIMEOUT = "60s"
 
 _LEAVING = ("notify_backup", "notify_fault", "notify_stop")
 _ROLE = re.compile(r"redis|slaveof|replicaof|read_only|\bpromote\b|(?:stop|start) slave", re.IGNORECASE)
+_USER_AND_GROUP = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Za-z_][\w.-]*)?")
+_ENDS_THE_NODE = re.compile(r"\b(?:reboot|poweroff|halt|shutdown +(?:-\w|now)|sysrq-trigger)\b")
 _SYSTEMCTL = r"(?:(?:/usr)?/bin/)?systemctl +(start|stop) +(\w[\w@.-]*)"
 
 
@@ -64,7 +66,8 @@ def _scripts(reading: Reading, node: Node, block: Entry) -> dict[str, Script]:
             reading.note(repeated.line, f"keepalived uses only the first {word}, and so does hamgr")
         if entry.args[1:] and found[word].user:
             is_state = {"master", "backup", "fault", "start", "stop"} & {one.lower() for one in entry.args[1:]}
-            tell = reading.mark if is_state else reading.note
+            is_user = _USER_AND_GROUP.fullmatch(" ".join(entry.args[1:]))
+            tell = reading.note if is_user and not is_state else reading.mark
             tell(entry.line, f"the word after the script of {word} is its user. Arguments belong inside the quotes")
     return found
 
@@ -90,6 +93,10 @@ def _hook(reading: Reading, block: Entry, found: Mapping[str, Script]) -> Values
     leaving, *unused = [word for word in _LEAVING if word in found] or [""]
     for word in (one for one in unused if found[one].command() != found[leaving].command()):
         reading.note(found[word].line, f"this script is left out. hamgr runs {leaving} whenever the group stops")
+    if leaving not in ("", "notify_backup"):
+        script = found[leaving]
+        tell = reading.mark if any(_ENDS_THE_NODE.search(row) for _, row in script.rows) else reading.note
+        tell(script.line, f"hamgr runs {leaving} whenever the group stops, also for a planned move. Check the script")
     if "notify" in found:
         text = f"the script gets MASTER or BACKUP, never FAULT or STOP. Its priority argument is always {priority}"
         reading.note(found["notify"].line, text)

@@ -39,6 +39,7 @@ _NOTED = {
 }
 
 _LISTS = "virtual_ipaddress* virtual_routes static_routes track_script track_process track_interface unicast_peer group"
+_ONE_WORD = "state interface nopreempt preempt unicast_src_ip smtp_alert"
 _WEIGHTY = "priority nopreempt user notify notify_* virtual_* track_* vrrp_instance*"
 
 
@@ -48,6 +49,10 @@ def tell(reading: Reading, block: Entry) -> None:
         if entry.taken:
             if _matches(entry, _LISTS) and entry.args:
                 reading.wrong(line, "words after the keyword", "a list between `{` and `}`")
+            elif _matches(entry, _ONE_WORD) and entry.args[1:]:
+                reading.note(line, "the words after the value are left out. Each setting needs its own line")
+            if entry.word == "interface" and entry.value.startswith("$"):
+                reading.wrong(line, "a template (`$`)", "a rendered file, or a $NAME that the file defines")
             tell(reading, entry)
         elif text := _text(entry, _MARKED):
             reading.mark(line, f"{line.word} {text}")

@@ -22,7 +22,13 @@ DEFAULT_USER = "keepalived_script"
 _PROGRAMS = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
 _SHELL = re.compile(r"[|&;<>`]|\$\(|^\s*(?:exit|if|!|\[\[|\w+=\S*)\s")
 _RUNS_A_FILE = re.compile(r"(?:ba|da|z|k)?sh|python[\d.]*|perl|ruby|php|sudo|env|timeout|flock|nice")
-_DAEMON = re.compile(r"(?<![\w-])(?<!/etc/)(?<!/log/)keepalived(?:\.service|\.pid)?(?![\w/.-])", re.IGNORECASE)
+_RELATIVE = re.compile(r"[\w.][\w./-]*\.(?:sh|py|pl)")
+_DAEMON = re.compile(
+    r"(?<![\w-])(?<!/etc/)(?<!/log/)keepalived(?:\.service|\.pid)?(?![\w/.-])"
+    r"|\b(?:pkill|pgrep) +(?:-\w+ +)*keep(?:alive?)?\b"
+    r"|\b(?:docker|podman|systemctl) +(?:stop|kill|restart) +[\w.-]*keepalived",
+    re.IGNORECASE,
+)
 _ENDS = re.compile(r"\b(?:stop|restart|disable|(?:kill|pkill|killall|killproc)(?!\s+-(?:s\s*)?0))\b")
 _LOOKS = re.compile(r"""\b(?:systemctl|service|init\.d|ps|pid|pidof|p?grep|p?kill|killall)\b|=\S*keepalived["']?$""")
 _PRINTS = re.compile(r"""\b(?:echo|logger|printf)\b(?:"[^"]*"|'[^']*'|[^;&|"'])*""")
@@ -37,9 +43,16 @@ class Script:
     user: Sequence[str]
     rows: list[tuple[str, str]]
 
+    @property
+    def is_shell_line(self) -> bool:
+        """Whether the import added the shell, which would keep further arguments from the script."""
+        return bool(self.rows) and self.words == shell(self.rows[0][1])
+
     def command(self, *more: str) -> list[str]:
         """setpriv, because runuser and su write to the log at each run."""
         words = [*self.words, *more]
+        if more and self.is_shell_line:
+            words = shell(f"{self.words[-1].rstrip('&; ')} {shlex.join(more)}{' &' * self.words[-1].endswith('&')}")
         if not self.user:
             return words
         user = shlex.quote(self.user[0])
@@ -78,6 +91,8 @@ def read(reading: Reading, node: Node, line: Line, text: str, user: Sequence[str
         reading.note(line, "this command has shell syntax, so hamgr runs it in a shell. keepalived 2 does not")
     elif not shlex.split(text)[0].startswith("/") and not os.path.exists(words[0]):
         reading.note(line, f"{words[0]} is a guess, because this machine lacks the program. Check the path")
+    if _RUNS_A_FILE.fullmatch(Path(words[0]).name) and _RELATIVE.fullmatch("".join(words[1:2])):
+        reading.mark(line, f"{words[1]} was not read. Write its whole path and import again")
     rows = [("the command", text)]
     for path in _files(words):
         file, content = _content(node, path)
@@ -89,7 +104,11 @@ def read(reading: Reading, node: Node, line: Line, text: str, user: Sequence[str
             words = ["/bin/sh", *words]
         for number, row in enumerate(content.split("\n"), 1):
             if code := re.sub(rf"({QUOTED})|(?:^|\s)#.*", r"\1", row[:2000]).strip():
-                rows.append((f"line {number} of {file}", code))
+                place, before = rows[-1]
+                if rows[1:] and before.endswith("\\") and len(before) < 2000:
+                    rows[-1] = (place, before[:-1] + code)
+                else:
+                    rows.append((f"line {number} of {file}", code))
     return Script(line, words, _user(reading, node, user), rows)
 
 

@@ -301,3 +301,44 @@ def test_only_a_pure_start_and_stop_becomes_a_unit(run: Importer, more: str, kin
     resource = run(instance("notify /etc/keepalived/n"))["group"]["web"]["resource"][1]
     assert resource["kind"] == kind
     assert resource.get("unit") == "x" or resource["reserve"][1:] == ["INSTANCE", "web", "BACKUP", "110"]
+
+
+@pytest.mark.parametrize("row", ["systemctl stop \\\n  keepalived", "pkill -9 keepalive", "docker stop lb-keepalived"])
+def test_rarer_ways_to_stop_keepalived_are_marked(run: Importer, row: str) -> None:
+    on_both("check.sh", f"#!/bin/sh\n{row}\n")
+    assert "line 2 of a/check.sh stops" in run(tracked("script /etc/keepalived/check.sh"))["health"]["chk"]["TODO"]
+
+
+def test_notify_with_a_redirection_gets_its_arguments(run: Importer) -> None:
+    hook = run(instance('notify "/bin/echo >>told 2>&1"'))["group"]["web"]["resource"][1]
+    subprocess.run(hook["start"], check=True)
+    assert Path("told").read_text() == "INSTANCE web MASTER 110\n"
+
+
+@pytest.mark.parametrize(("script", "code"), [('"/bin/db\n-pSECRET ping"', 2), ("/bin/db -a \\\nSECRET ping", 0)])
+def test_a_password_on_the_second_line_of_a_command_is_not_shown(run: Importer, script: str, code: int) -> None:
+    run(tracked(f"script {script}"), code=code)
+    assert "SECRET" not in run.said
+
+
+def test_a_route_without_a_gateway_keeps_each_nodes_interface(run: Importer) -> None:
+    text = instance("virtual_routes { 10.9.0.0/16 dev eth0 }")
+    route = run(text, text.replace("eth0", "ens3"))["group"]["web"]["resource"][1]
+    assert route["interface"] == {"a": "eth0", "b": "ens3"}
+    assert run.loads()
+
+
+@pytest.mark.parametrize(
+    ("row", "said", "code"),
+    [
+        ("notify_fault /sbin/reboot", "TODO: hamgr runs notify_fault whenever", 0),
+        ("notify_stop /bin/true", "warning: hamgr runs notify_stop whenever", 0),
+        ("notify_master /bin/role 10.0.0.2 6379", "TODO: the word after the script", 0),
+        ('notify_master "sh role.sh"', "TODO: role.sh was not read", 0),
+        ("state BACKUP nopreempt", "the words after the value are left out", 0),
+        ("interface $IFACE", "a template", 2),
+    ],
+)
+def test_a_line_that_would_surprise_is_reported(run: Importer, row: str, said: str, code: int) -> None:
+    run(instance(row), code=code)
+    assert said in run.said
