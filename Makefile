@@ -89,10 +89,10 @@ $(READY): pyproject.toml | system
 # it is said, and the tests that need it are skipped by name. (RUNLEVEL=1: nginx is not started on this machine. Where
 # systemd runs, no sshd, database server or second cluster manager is installed: they would be started one day.)
 # These servers are stopped and disabled if this target installed them.
-SERVERS = nginx.service haproxy.service nfs-ganesha.service rpcbind.socket rpcbind.service
+SERVERS = keepalived.service nginx.service haproxy.service nfs-ganesha.service rpcbind.socket rpcbind.service
 system:
 	@$(NEED); \
-	need ip iproute2; need nft nftables; need ipmi_sim openipmi; need ipmitool ipmitool; need nginx nginx-light; need haproxy haproxy; \
+	need ip iproute2; need nft nftables; need ipmi_sim openipmi; need ipmitool ipmitool; need nginx nginx-light; need haproxy haproxy; need keepalived keepalived; \
 	need /usr/lib/ocf/resource.d/heartbeat/Dummy resource-agents; need drbdadm drbd-utils; need curl curl; need apache2 apache2-bin; need wget wget; need mkfs.ext4 e2fsprogs; need mkfs.btrfs btrfs-progs; need fuser psmisc; need modprobe kmod; \
 	need mariadbd mariadb-server-core; need mariadb mariadb-client-core; \
 	need ganesha.nfsd "nfs-ganesha nfs-ganesha-vfs"; need nfs-cp libnfs-utils; \

@@ -11,6 +11,7 @@ from typing import Any
 
 import grpc
 
+from hamgr.admin.changeover import ChangeoverHandler
 from hamgr.admin.convert import event_to_proto, status_to_proto
 from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
@@ -52,6 +53,7 @@ class Handlers:
     drbd: DrbdPeerHandler
     fences: FenceHandler
     inquiries: InquiryHandler
+    changeover: ChangeoverHandler
 
 
 class AdminServer:
@@ -194,8 +196,13 @@ class Service(admin_pb2_grpc.AdminServicer):
         return await self._ask(Verb.WITHDRAW, "", "", request.operator)
 
     async def Maintenance(self, request: pb.MaintenanceRequest, context: Any) -> pb.Answer:
+        if not request.on and (why := await self._handlers.changeover.why_maintenance_stays()):
+            return pb.Answer(done=False, text=why)
         verb = Verb.MAINTENANCE_ON if request.on else Verb.MAINTENANCE_OFF
         return await self._ask(verb, "", "", request.operator)
+
+    async def Changeover(self, request: pb.ChangeoverRequest, context: Any) -> pb.ChangeoverReport:
+        return await self._handlers.changeover.survey(request.commit)
 
     async def OverrideQuorum(self, request: pb.OverrideQuorumRequest, context: Any) -> pb.Answer:
         done, text = await self._host.ask(Verb.OVERRIDE, "", "", request.operator, nodes=tuple(request.off))

@@ -173,6 +173,15 @@ def _add_setup(command: _Commands) -> None:
             "import", "cli.importing.command:import_files", "convert the files of Heartbeat or keepalived", json=False
         )
     )
+    text = "take over from keepalived or Heartbeat while clients keep working"
+    over = command("changeover", "cli.changeover.command:changeover", text, json=False)
+    text = (
+        "run `prepare` on each node, `retire` on each standby node, and `finish` on the active node."
+        " Before `finish`, `back` returns this node to the old manager (default: status)"
+    )
+    verbs = ("status", "prepare", "retire", "finish", "back")
+    over.add_argument("verb", nargs="?", choices=verbs, default="status", help=text)
+    over.add_argument("--node", default="", help="this node's name (default: the host name)")
     _key_arguments(command("key", "cli.keys:key", "create, list and change the cluster's keys"))
     tls = command("tls", "cli.tls:tls", "create certificates for gRPC links", json=False)
     tls.add_argument("verb", choices=("ca", "issue"), help="create the authority, or issue a node's certificate")

@@ -47,7 +47,7 @@ def other_manager(config: Config, pid_file: Path = HEARTBEAT_PID) -> list[Proble
         return []
     if name != "heartbeat":
         return []
-    allowed = "one manager: stop Heartbeat on all nodes, with its services, and keep it from starting at boot"
+    allowed = "one manager: stop Heartbeat on all nodes and disable it, or use `hamgr changeover`"
     return [Problem(config.path, "this machine", f"Heartbeat, which runs here (process {process})", allowed)]
 
 

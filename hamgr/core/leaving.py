@@ -49,8 +49,8 @@ class Leaving:
 
     def go_on(self, now: float) -> str:
         """Give up what runs, then say farewell, then go. How this life ended, "" if it goes on."""
-        if self._disk.state.maintenance and self._condition.farewell_until is None:
-            if not self._may_disarm():
+        if (self._disk.state.maintenance or self._me.only_watches) and self._condition.farewell_until is None:
+            if not self._me.only_watches and not self._may_disarm():
                 return ""
             if self.restart:
                 self._heartbeats.send(now)  # the others learn what is on disk here, and need not wait for that

@@ -127,12 +127,13 @@ class Node:
         config: str = "",
         machine: int = 0,
         begun: Collection[str] | None = None,
+        only_watches: bool = False,
     ) -> None:
         """config: the digest of the configuration that `spec` comes from; "" when it is no file. machine: a fingerprint
         of the hardware; 0 when it is not known. begun: the groups that hamgr may have started here since the boot;
         None: any."""
         assert incarnation > 0, "an incarnation is never 0"
-        self.me = me = ThisNode(spec, name, incarnation, config, machine, now)
+        self.me = me = ThisNode(spec, name, incarnation, config, machine, now, only_watches)
         self.agenda = agenda = Agenda()
         links = {peer: spec.links_between(name, peer) for peer in spec.names if peer != name}
         self.membership = membership = Membership(
@@ -145,7 +146,7 @@ class Node:
         self.condition = condition = Condition(me, outbox, agenda, disk, durable.standby)
         self.election = election = Election(me, *_voted(durable), durable.initialised, disk.state)
         self.own_groups = own_groups = OwnGroups(name, outbox, spec.groups, begun)
-        own_groups.leave_alone(disk.state.maintenance)
+        own_groups.leave_alone(disk.state.maintenance or only_watches)
 
         # Who leads.
         self.leadership = leadership = Leadership(outbox, agenda, election, own_groups)
@@ -383,7 +384,7 @@ class Node:
             case VoteRecord(epoch, candidate):
                 self.election.vote_stored(epoch, candidate)
             case StateRecord():
-                self.own_groups.leave_alone(self.disk.state.maintenance)
+                self.own_groups.leave_alone(self.disk.state.maintenance or self.me.only_watches)
                 self.agenda.beat_soon()
             case InitialisedRecord():
                 self.learning.written(now, serial)

@@ -107,7 +107,7 @@ class StatusReport:
             fences=self._fences(),
             waits=tuple(self._waits(now)),
             warnings=(*self._doubles.warnings(now), *self._warnings()),
-            maintenance=self._disk.state.maintenance,
+            maintenance=self._disk.state.maintenance or self._me.only_watches,
             override=self._overridden(),
             electorate=str(self._support.electorate),
             pushing=self._disk.state.pushing or self._disk.state.proposed.version > 0,
@@ -284,7 +284,9 @@ class StatusReport:
 
     def _warnings(self) -> list[str]:
         found = []
-        if self._leases.quorum_lost and (runs := [*self._own_groups.running, *self._own_groups.stop_failed]):
+        if self._me.only_watches:
+            found.append(f"{self._me.name} only watches another cluster manager: look at `hamgr changeover status`")
+        elif self._leases.quorum_lost and (runs := [*self._own_groups.running, *self._own_groups.stop_failed]):
             freezes = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE
             what = 'stays as it is (on_quorum_loss = "freeze")' if freezes else "is being stopped"
             found.append(f"without a quorum, {', '.join(runs)} on {self._me.name} {what}")

@@ -23,6 +23,7 @@ from hamgr.machine import arguments
 from hamgr.machine.logs import log_to
 from hamgr.machine.start_priority import calm
 from hamgr.resources.kinds import RESOURCE_KINDS
+from hamgr.state.changeover import read_step
 from hamgr.state.store import DATABASE, StoreError
 
 log = logging.getLogger("hamgr")
@@ -62,7 +63,9 @@ def hamgrd(argv: list[str] | None = None) -> int:
                 return 0
         config, node = loaded.config, loaded.node
         lines.write_also(config.log_file, config.syslog)
-        problems = [*other_manager(config), *hindrances(config, node, RESOURCE_KINDS)]
+        problems = hindrances(config, node, RESOURCE_KINDS)
+        if (other := other_manager(config)) and not read_step(config.state_dir).only_watches:
+            problems = [*other, *problems]
         if problems:
             raise ConfigError(tuple(map(loaded.located, problems)))
         for warning in (*loaded.warnings, *local_warnings(config, node)):

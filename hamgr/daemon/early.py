@@ -26,6 +26,7 @@ from hamgr.links.transport import Transport
 from hamgr.machine import hardware
 from hamgr.resources.started_groups import started_groups
 from hamgr.state.binding import bind
+from hamgr.state.changeover import read_step
 from hamgr.state.store import StateStore
 from hamgr.state.writer import Writer
 
@@ -42,7 +43,8 @@ class Early:
             incarnation = store.next_incarnation()
             begun = started_groups(store, [group.name for group in config.groups])
         loop = asyncio.get_running_loop()
-        node = Node(config.spec, name, incarnation, store.load(), loop.time(), config.digest, machine, begun)
+        watches = read_step(config.state_dir).only_watches
+        node = Node(config.spec, name, incarnation, store.load(), loop.time(), config.digest, machine, begun, watches)
         self.host = host = Host(node, EventLog(name))
         self.codec = Codec(config.spec.name, name, keys.keys, keys.active, incarnation)
         self.writer = Writer(store, loop.call_soon_threadsafe)
@@ -61,7 +63,7 @@ class Early:
             {group.name: group.failback_window for group in config.groups if group.failback_window is not None},
             host.failback_closed,
         )
-        self.guard = _guard(config, name, self.groups, host)
+        self.guard = None if watches else _guard(config, name, self.groups, host)
         self.world = World(self.links, None, None, self.groups, self.writer, guard=self.guard)
 
     def _received(self, link: str, packet: Packet) -> None:

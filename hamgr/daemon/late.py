@@ -9,6 +9,7 @@ import functools
 import logging
 from typing import TYPE_CHECKING
 
+from hamgr.admin.changeover import ChangeoverHandler
 from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
 from hamgr.admin.history import FenceHistory
@@ -93,12 +94,19 @@ class Late:
         host.alert_faults = self.alerts.faults
         self.readiness = Readiness(config, node, self.devices.status, links, writer, early.codec, tell)
         host.with_readiness = self.readiness.added
+        self.changeover = ChangeoverHandler(
+            config.state_dir,
+            host.status,
+            links,
+            lambda group: early.groups[group].look(),
+            lambda: self.checks is None or self.checks.steady,
+        )
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,
-            self.inquiries,
+            self.inquiries, self.changeover,
         )  # fmt: skip
         self.admin = AdminServer(config.admin_socket, host, handlers)
-        listeners = (self.readiness, self.push, self.history, self.drbd, self.fences, self.inquiries)
+        listeners = (self.readiness, self.push, self.history, self.drbd, self.fences, self.changeover, self.inquiries)
         early.packet_handlers = [listener.takes for listener in listeners]
 
     def complete_host(self) -> None:

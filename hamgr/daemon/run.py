@@ -66,6 +66,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(late.renewal.start, late.renewal.close, Stage.STANDING) if late.renewal else None,
         Part(late.history.start, late.history.close, Stage.CHORES),
         Part(None, late.inquiries.close, Stage.CHORES),
+        Part(None, late.changeover.close, Stage.CHORES),
         Part(None, late.drbd.close, Stage.CHORES),
         Part(None, late.push.close, Stage.CHORES),
         Part(late.fencer.start, late.fencer.close, Stage.FENCING),

@@ -28,9 +28,11 @@ class _Check:
         self.good = True
         self.detail = ""
         self.turns = 0
+        self.has_run = False
         self.unkilled = Unkilled()
 
     def take(self, fault: str) -> None:
+        self.has_run = True
         if (fault == "") is self.good:
             self.turns = 0
             self.detail = fault
@@ -80,6 +82,11 @@ class HealthChecks:
     def score(self) -> int:
         """Of the checks that count for the whole node."""
         return sum(check.config.weight for check in self._checks if check.good and not check.config.groups)
+
+    @property
+    def steady(self) -> bool:
+        """Each check counts as what its last run said."""
+        return all(check.has_run and not check.turns for check in self._checks)
 
     def _judge(self) -> None:
         told = (self.score, _faults(check for check in self._checks if not check.config.groups))

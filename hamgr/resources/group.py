@@ -122,6 +122,11 @@ class GroupRunner:
     def probe(self) -> None:
         self._begin(self._probe)
 
+    async def look(self) -> tuple[GroupState, str]:
+        """What a probe would report. Only for a maintenance, when no start or stop is under way."""
+        await self.prepare()
+        return await self._probe()
+
     def emergency(self) -> list[Order]:
         """What ends the group without us, as far as its resources can tell."""
         members = [resource for _config, resource in reversed(self._members)]

@@ -32,12 +32,16 @@ log = logging.getLogger(__name__)
 
 DATABASE = "state.db"
 LOCK = "lock"
+CHANGEOVER = "changeover"
 TRIAL = "trial"
 CHUNK = 65536
 """Bytes of a trial that are written at once."""
 SCHEMA_VERSION = 1
 
-OWN_NAMES = (DATABASE, LOCK, "disk-arbiter.lock", "explanations.db", "marks", "ocf", "resource-agents", "attributes")
+OWN_NAMES = (
+    *(DATABASE, LOCK, CHANGEOVER),
+    *("disk-arbiter.lock", "explanations.db", "marks", "ocf", "resource-agents", "attributes"),
+)
 """What hamgr puts into a state directory."""
 
 _SCHEMA = """

@@ -80,6 +80,41 @@ class GroupStatus(_message.Message):
     held: str
     def __init__(self, name: _Optional[str] = ..., owner: _Optional[str] = ..., state: _Optional[str] = ..., target: _Optional[str] = ..., waits: _Optional[_Iterable[str]] = ..., states: _Optional[_Mapping[str, str]] = ..., home: _Optional[str] = ..., disabled: _Optional[bool] = ..., why: _Optional[_Iterable[str]] = ..., failures: _Optional[_Iterable[_Union[_cluster_pb2.Failure, _Mapping]]] = ..., held: _Optional[str] = ...) -> None: ...
 
+class ChangeoverRequest(_message.Message):
+    __slots__ = ("commit",)
+    COMMIT_FIELD_NUMBER: _ClassVar[int]
+    commit: bool
+    def __init__(self, commit: _Optional[bool] = ...) -> None: ...
+
+class ChangeoverReport(_message.Message):
+    __slots__ = ("nodes",)
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    nodes: _containers.RepeatedCompositeFieldContainer[ChangeoverOfNode]
+    def __init__(self, nodes: _Optional[_Iterable[_Union[ChangeoverOfNode, _Mapping]]] = ...) -> None: ...
+
+class ChangeoverOfNode(_message.Message):
+    __slots__ = ("node", "problem", "step", "running", "partial", "health_known")
+    class PartialEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    PARTIAL_FIELD_NUMBER: _ClassVar[int]
+    HEALTH_KNOWN_FIELD_NUMBER: _ClassVar[int]
+    node: str
+    problem: str
+    step: str
+    running: _containers.RepeatedScalarFieldContainer[str]
+    partial: _containers.ScalarMap[str, str]
+    health_known: bool
+    def __init__(self, node: _Optional[str] = ..., problem: _Optional[str] = ..., step: _Optional[str] = ..., running: _Optional[_Iterable[str]] = ..., partial: _Optional[_Mapping[str, str]] = ..., health_known: _Optional[bool] = ...) -> None: ...
+
 class FenceStatus(_message.Message):
     __slots__ = ("node", "outcome", "level", "attempts", "reason", "detail")
     NODE_FIELD_NUMBER: _ClassVar[int]

@@ -159,6 +159,11 @@ class AdminStub:
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.TestFencesRequest.SerializeToString,
                 response_deserializer=hamgr_dot_v1_dot_admin__pb2.FenceTrial.FromString,
                 _registered_method=True)
+        self.Changeover = channel.unary_unary(
+                '/hamgr.v1.Admin/Changeover',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.ChangeoverRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.ChangeoverReport.FromString,
+                _registered_method=True)
         self.TestAlerts = channel.unary_unary(
                 '/hamgr.v1.Admin/TestAlerts',
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.TestAlertsRequest.SerializeToString,
@@ -319,6 +324,12 @@ class AdminServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Changeover(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def TestAlerts(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -452,6 +463,11 @@ def add_AdminServicer_to_server(servicer, server):
                     servicer.TestFences,
                     request_deserializer=hamgr_dot_v1_dot_admin__pb2.TestFencesRequest.FromString,
                     response_serializer=hamgr_dot_v1_dot_admin__pb2.FenceTrial.SerializeToString,
+            ),
+            'Changeover': grpc.unary_unary_rpc_method_handler(
+                    servicer.Changeover,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.ChangeoverRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.ChangeoverReport.SerializeToString,
             ),
             'TestAlerts': grpc.unary_unary_rpc_method_handler(
                     servicer.TestAlerts,
@@ -1134,6 +1150,33 @@ class Admin:
             '/hamgr.v1.Admin/TestFences',
             hamgr_dot_v1_dot_admin__pb2.TestFencesRequest.SerializeToString,
             hamgr_dot_v1_dot_admin__pb2.FenceTrial.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Changeover(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/Changeover',
+            hamgr_dot_v1_dot_admin__pb2.ChangeoverRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.ChangeoverReport.FromString,
             options,
             channel_credentials,
             insecure,

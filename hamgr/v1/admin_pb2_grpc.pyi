@@ -56,6 +56,7 @@ class AdminStub:
     AcceptArbiter: _grpc.UnaryUnaryMultiCallable[_admin_pb2.AcceptArbiterRequest, _admin_pb2.Answer]
     FenceDrbdPeer: _grpc.UnaryUnaryMultiCallable[_admin_pb2.FenceDrbdPeerRequest, _admin_pb2.FenceDrbdPeerReply]
     TestFences: _grpc.UnaryStreamMultiCallable[_admin_pb2.TestFencesRequest, _admin_pb2.FenceTrial]
+    Changeover: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ChangeoverRequest, _admin_pb2.ChangeoverReport]
     TestAlerts: _grpc.UnaryUnaryMultiCallable[_admin_pb2.TestAlertsRequest, _admin_pb2.TestAlertsReply]
 
 @_typing.type_check_only
@@ -86,6 +87,7 @@ class AdminAsyncStub(AdminStub):
     AcceptArbiter: _aio.UnaryUnaryMultiCallable[_admin_pb2.AcceptArbiterRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     FenceDrbdPeer: _aio.UnaryUnaryMultiCallable[_admin_pb2.FenceDrbdPeerRequest, _admin_pb2.FenceDrbdPeerReply]  # type: ignore[assignment]
     TestFences: _aio.UnaryStreamMultiCallable[_admin_pb2.TestFencesRequest, _admin_pb2.FenceTrial]  # type: ignore[assignment]
+    Changeover: _aio.UnaryUnaryMultiCallable[_admin_pb2.ChangeoverRequest, _admin_pb2.ChangeoverReport]  # type: ignore[assignment]
     TestAlerts: _aio.UnaryUnaryMultiCallable[_admin_pb2.TestAlertsRequest, _admin_pb2.TestAlertsReply]  # type: ignore[assignment]
 
 class AdminServicer(metaclass=_abc_1.ABCMeta):
@@ -263,6 +265,13 @@ class AdminServicer(metaclass=_abc_1.ABCMeta):
         request: _admin_pb2.TestFencesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_admin_pb2.FenceTrial], _abc.AsyncIterator[_admin_pb2.FenceTrial]]: ...
+
+    @_abc_1.abstractmethod
+    def Changeover(
+        self,
+        request: _admin_pb2.ChangeoverRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.ChangeoverReport, _abc.Awaitable[_admin_pb2.ChangeoverReport]]: ...
 
     @_abc_1.abstractmethod
     def TestAlerts(

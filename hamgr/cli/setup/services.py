@@ -29,11 +29,11 @@ def program(name: str) -> str:
     return shutil.which(name, path=beside) or name
 
 
-def _has_systemd() -> bool:
+def has_systemd() -> bool:
     return os.path.isdir("/run/systemd/system")  # sd_booted(3)
 
 
-def _shown(unit: str, name: str) -> str:
+def shown(unit: str, name: str) -> str:
     return run("systemctl", "show", "--value", f"--property={name}", "--", unit).strip()
 
 
@@ -42,8 +42,8 @@ def ask_to_disable(dialogue: Dialogue, config: Config, node: str) -> list[str]:
     named = [str(one.options["unit"]) for _, one in resources_here(config, node) if one.kind == "systemd"]
     units = [
         unit
-        for unit in dict.fromkeys(one for unit in named for one in (*_shown(unit, "TriggeredBy").split(), unit))
-        if _shown(unit, "UnitFileState") in ENABLED or _shown(unit, "ActiveState") not in ("inactive", "failed")
+        for unit in dict.fromkeys(one for unit in named for one in (*shown(unit, "TriggeredBy").split(), unit))
+        if shown(unit, "UnitFileState") in ENABLED or shown(unit, "ActiveState") not in ("inactive", "failed")
     ]
     if units:
         dialogue.explain("Only hamgr may start the cluster's services, or they would run on two nodes.")
@@ -64,7 +64,7 @@ class Unit:
     def __init__(self, name: str) -> None:
         self._name = name
         self.log = f"`journalctl -u {name}`"
-        if (state := _shown(name, "LoadState")) == "masked":
+        if (state := shown(name, "LoadState")) == "masked":
             raise Failed(f"{name} is masked. Run `systemctl unmask {name}`, and run the same command again")
         if state == "not-found":
             run(program("hamgr"), "install-units")
@@ -77,7 +77,7 @@ class Unit:
         run("systemctl", "disable", "--now", self._name)
 
     def has_ended(self) -> bool:
-        return _shown(self._name, "ActiveState") in ("inactive", "failed")
+        return shown(self._name, "ActiveState") in ("inactive", "failed")
 
     def keep(self) -> None:
         run("systemctl", "enable", self._name)
@@ -114,4 +114,4 @@ Daemon = Unit | Detached
 
 
 def daemon(name: str) -> Daemon:
-    return Unit(name) if _has_systemd() else Detached(name)
+    return Unit(name) if has_systemd() else Detached(name)

@@ -18,6 +18,8 @@ class ThisNode:
     config: str
     machine: int
     started_at: float
+    only_watches: bool = False
+    """Another cluster manager runs here. This life is in maintenance, whatever any cluster state says."""
 
     @property
     def watched(self) -> bool:

@@ -54,6 +54,8 @@ class Coordinator:
         self.voters = voters
         self.alone = is_overriding(epoch)
         self.draft = draft = first_draft(spec, me.name, epoch, inherited)
+        if me.only_watches:
+            draft.amend(maintenance=True, pushing=False)
         self.fence_plans = plans = FencePlans(spec)
         self.fence_limit = FenceLimit(spec, inherited.shots, now)
         self.failures = Failures(inherited.failures, {group.name for group in spec.groups}, draft.roster)

@@ -48,6 +48,9 @@ class Maintenance:
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         wanted = forward.verb == Verb.MAINTENANCE_ON.value
+        if self._me.only_watches and not wanted:
+            self._answers.answer(requester, False, f"{self._me.name} is in a change-over: hamgr changeover status")
+            return
         lost = coordinator.evidence.lost()
         if lost and not wanted:
             names = ", ".join(lost)

@@ -82,7 +82,7 @@ class Leases:
     def _fed(self) -> None:
         """The guard is told until when groups may run. From then on the watchdog is armed as long as this life lasts:
         only a clean end of it disarms it, and a guard that is lost later leaves it armed."""
-        if self._me.watched and not self.unguarded:
+        if self._me.watched and not self.unguarded and not self._me.only_watches:
             self._armed = True
 
     def may_start(self, now: float) -> bool:
@@ -100,7 +100,8 @@ class Leases:
         if self.quorum_lost:
             return
         self.quorum_lost = True
-        what = "groups stay as they are" if self._me.spec.on_quorum_loss is QuorumLoss.FREEZE else "groups are stopped"
+        stay = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE or self._me.only_watches
+        what = "groups stay as they are" if stay else "groups are stopped"
         if self._ever_quorate or not self._own_groups.all_stopped:
             text = f"{self._me.name} has no quorum: no majority heard it for {self._me.spec.timing.lease:g} s; {what}"
             self._outbox.tell(Kind.QUORUM_LOST, text, self._me.name)

@@ -106,7 +106,12 @@ class Fences:
         return [PAST] if node in ("", PAST.node) else []
 
 
-HANDLERS = Handlers(Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries())
+class NoChangeover:
+    async def why_maintenance_stays(self) -> str:
+        return ""
+
+
+HANDLERS = Handlers(Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover())
 
 
 @pytest.fixture

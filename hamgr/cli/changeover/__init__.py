@@ -1,0 +1,1 @@
+"""`hamgr changeover`: takes a running cluster over from keepalived or Heartbeat."""
