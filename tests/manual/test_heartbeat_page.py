@@ -11,31 +11,53 @@ import pytest
 from hamgr import __version__
 from manual.machines import BMC_PASSWORD, Machines, needs
 from manual.office import FILE, settle
+from manual.old_managers import address_stays, install_heartbeat
 from manual.reader import Reader
 
 AUTHKEYS = "auth 1\n1 sha1 a-long-secret-of-many-letters\n"
-OLD_MANAGER = "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
-"""The page only stops Heartbeat. A second cluster manager is not installed on a developer's machine for that."""
+OVER = "hamgr --ha-dir /etc/ha.d changeover"
+QUICK = "200ms\ndeadtime 6\ninitdead 60\nrealtime off\nwatchdog /dev/watchdog\nlogfacility daemon"
+PIPE = {"link.eth0": "node.a.watchdog_ioctl = false\nnode.b.watchdog_ioctl = false\nlink.eth0"}
+"""The lab's watchdog is a pipe."""
 
 
 @pytest.mark.manual("docs/heartbeat.md")
 def test_a_cluster_moves_from_heartbeat_and_keeps_its_scripts(page: Reader, machines: Callable[..., Machines]) -> None:
     needs("nginx", "sshd")
-    site = machines()
+    site = machines(watchdog="15s")
+    install_heartbeat(site)
     a, b = site.nodes
     for node in site.nodes:
         node.write("/etc/ha.d/authkeys", AUTHKEYS, 0o600)
-        node.write("/etc/systemd/system/heartbeat.service", OLD_MANAGER)
-    page.run(site, "1. Add fence devices", fill={"PASSWORD": BMC_PASSWORD, "1\ndeadtime 10": "200ms\ndeadtime 6"})
-    page.run(site, "3. Check the files", "4. Stop Heartbeat and start hamgr")
-    site.wait_until_runs(nginx="a")
+    page.run(site, "1. Add fence devices", fill={"PASSWORD": BMC_PASSWORD, "1\ndeadtime 10": QUICK})
+    for node in site.nodes:
+        node.run("systemctl enable --now heartbeat")
+    server, booted = a.insist("grep . /run/nginx.pid"), site.machines()
+
+    assert "Set `port = 695` under [link.eth1]" in a.run(f"{OVER} prepare", code=1)
+    page.step(site, "4. Change over", fill=PIPE)
+    page.run(site, "3. Check the files")
+    with address_stays(site, "a"):
+        page.step(site, containing="changeover prepare")
+        page.step(site, containing="changeover retire")
+        b.run(f"{OVER} back; systemctl is-enabled heartbeat")
+        b.insist("/usr/bin/cl_status rscstatus | grep -v transition")
+        b.run(f"{OVER} prepare; {OVER} retire")
+        page.step(site, containing="changeover finish")
+        site.wait_until_runs(nginx="a")
+    assert a.read("/run/nginx.pid") == server
+    for node in site.nodes:
+        assert site.machines()[node.name] == booted[node.name], "neither STONITH nor the watchdog has reset it"
+        assert site.status(node.name)["guard"]["pid"]
+        assert "Resetting node" not in node.log("heartbeat")
+        node.run("grep -q givegroup /usr/share/heartbeat/ResourceManager; ! systemctl start heartbeat")
     a.insist("hamgr status --check")
     assert "\nnone\n" in page.run(site, "5. Try it")
     assert "nginx" in b.insist("curl -sf http://10.0.0.100/")
     assert "reflected" not in a.log(), "a node hears its own broadcasts, which is no reason to warn"
     assert a.run('eval "$(ha_config)"; echo $VERSION $HA_DIR') == f"{__version__} /etc/ha.d\n"
 
-    page.run(site, "Add settings that Heartbeat lacks")
+    page.run(site, "Add settings that Heartbeat lacks", fill=PIPE)
     assert "failback_window" in b.read("/etc/ha.d/hamgr.toml")
     only_peer = "cp -a /etc/ha.d own; sed -i 's/^bcast.*/ucast eth1 10.0.1.2/' own/ha.cf; ha_propagate --ha-dir own"
     assert "Add `ucast eth1 10.0.1.1` first" in a.run(only_peer, code=1)
@@ -49,7 +71,7 @@ def test_a_cluster_moves_from_heartbeat_and_keeps_its_scripts(page: Reader, mach
     a.run(f"echo '# edited' >>{FILE}; ha_propagate")
     assert b.read(FILE).endswith("# edited\n")
     tables = tomllib.loads(b.read(FILE))
-    assert tables["node"] == {"a": {}, "b": {"votes": 2}}
+    assert {name: node.get("votes") for name, node in tables["node"].items()} == {"a": None, "b": 2}
     assert tables["site"] == {"default": {"nodes": ["a"]}, "west": {"nodes": ["b"]}}
 
 

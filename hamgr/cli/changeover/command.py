@@ -23,7 +23,6 @@ from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.services import Unit, has_systemd, run, shown
 from hamgr.config.model import DEFAULT_CONFIG
 from hamgr.core.effects import InitialisedRecord
-from hamgr.resources.started_groups import StartRecord
 from hamgr.resources.systemd import drop_ins
 from hamgr.state.changeover import Step, read_step, write_step
 from hamgr.state.store import StateStore, StoreError
@@ -113,16 +112,16 @@ class Steps:
         manager.check()
         self._cluster.wait_for_members()
         self._cluster.set_maintenance(True)
+        nodes = self._cluster.survey()
+        if self._step is Step.FINISHING and rules.others_can_go_back(nodes, self._me):
+            self._reach(Step.PREPARED)
         if self._step is Step.PREPARED:
-            refuse(rules.against_finishing(self._cluster.survey(), self._me, self._groups))
+            refuse(rules.against_finishing(nodes, self._me, self._groups))
             self._reach(Step.FINISHING)
         try:
             if self._step is Step.FINISHING:
                 refuse(rules.against_ending(self._cluster.survey(commit=True), self._me))
                 say(manager.end())
-                for group in self._groups:
-                    # From now on a failed stop is a reason to fence, as if hamgr had started the group.
-                    StartRecord(self._config.state_dir, group).doubt()
                 self._reach(Step.TAKEN)
             self._leave_watching()
             self._cluster.set_maintenance(False)

@@ -17,6 +17,7 @@ from hamgr.machine import processes
 from hamgr.machine.files import replace_file
 
 WAS_ENABLED = "# The unit was enabled before.\n"
+KEEPALIVED_FILES = Path("/etc/keepalived")
 CHECKER_PID = Path("/run/checkers.pid")
 """keepalived has this process only if its file has a virtual_server."""
 RESOURCE_MANAGER = Path("/usr/share/heartbeat/ResourceManager")
@@ -110,7 +111,8 @@ class Keepalived(Manager):
         with contextlib.suppress(FileNotFoundError, ValueError):
             if int(CHECKER_PID.read_text()) in [one.pid for one in self._processes()]:
                 return True
-        return self._only_balances()
+        files = () if self.runs() or self.drop_in.exists() else KEEPALIVED_FILES.rglob("*.conf")
+        return self._only_balances() or any(re.search(rb"(?m)^\s*virtual_server\s", one.read_bytes()) for one in files)
 
     def _command(self) -> str:
         found = re.search(r"argv\[\]=(\S*keepalived(?: .*?)?) ; ", shown(self.unit, "ExecStart"))

@@ -55,6 +55,10 @@ def _partial(nodes: Nodes) -> Iterator[str]:
             )
 
 
+def others_can_go_back(nodes: Nodes, me: str) -> bool:
+    return all(node.step in (Step.PREPARED, Step.RETIRED) for node in nodes if node.node != me)
+
+
 def what_next(nodes: Nodes, groups: Collection[str]) -> list[str]:
     if begun := [node.node for node in nodes if node.step in (Step.FINISHING, Step.TAKEN)]:
         return [f"Next: `hamgr changeover finish` on {begun[0]}"]

@@ -111,7 +111,9 @@ class NoChangeover:
         return ""
 
 
-HANDLERS = Handlers(Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover())
+HANDLERS = Handlers(
+    Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover()
+)
 
 
 @pytest.fixture
