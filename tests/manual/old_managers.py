@@ -34,6 +34,8 @@ def install_heartbeat(site: Machines) -> None:
     files = subprocess.run(["tar", "-cC", tree, "."], capture_output=True, check=True).stdout
     for node in site.nodes:
         node.run("tar -xC / --keep-directory-symlink; systemd-tmpfiles --create heartbeat.conf", stdin=files)
+        # Without a cipher suite, ipmitool asks the simulated BMC for 10 s.
+        node.write("/usr/local/sbin/ipmitool", '#!/bin/sh\nexec /usr/bin/ipmitool -C 3 "$@"\n', 0o755)
 
 
 @contextmanager
@@ -41,7 +43,7 @@ def address_stays(site: Machines, owner: str, address: str = SHARED_ADDRESS) -> 
     """No kernel may add or remove the address, or a route from it. Prints a client's longest wait (`pytest -s`)."""
     for node in site.nodes:
         node.run(MONITOR)
-    assert site.owners(address) == [owner]
+    assert site.owners(address) == [owner], "".join(node.last_words() for node in site.nodes)
     ask = site.client.command([PYTHON, "-m", "hamgr.lab.prober", "arp", address, str(INTERVAL), "eth0"])
     with Prober([ask], site.environment, INTERVAL) as client:
         client.wait_for(lambda _: True, PATIENCE, "the first answer")
