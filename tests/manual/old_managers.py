@@ -18,6 +18,11 @@ from manual.terminal import PATIENCE
 INTERVAL = 0.02
 MONITOR = """systemd-run --unit=witness -p StandardOutput=truncate:/run/witness ip -oneline monitor address route
 until grep -qs 127.0.0.9 /run/witness; do ip address replace 127.0.0.9/8 dev lo; sleep 0.05; done"""
+BROADCASTS = """for card in eth0 eth1; do
+    set -- $(ip -4 -brief address show $card); ip address del $3 dev $card; ip address add $3 broadcast + dev $card
+done
+ip route replace default via 10.0.0.254"""
+"""Heartbeat's bcast needs the broadcast addresses, which the lab does not set."""
 
 
 class BrokenPromise(AssertionError):
@@ -34,6 +39,7 @@ def install_heartbeat(site: Machines) -> None:
     files = subprocess.run(["tar", "-cC", tree, "."], capture_output=True, check=True).stdout
     for node in site.nodes:
         node.run("tar -xC / --keep-directory-symlink; systemd-tmpfiles --create heartbeat.conf", stdin=files)
+        node.run(BROADCASTS)
         # Without a cipher suite, ipmitool asks the simulated BMC for 10 s.
         node.write("/usr/local/sbin/ipmitool", '#!/bin/sh\nexec /usr/bin/ipmitool -C 3 "$@"\n', 0o755)
 

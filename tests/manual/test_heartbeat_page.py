@@ -46,6 +46,7 @@ def test_a_cluster_moves_from_heartbeat_and_keeps_its_scripts(page: Reader, mach
         page.step(site, containing="changeover finish")
         site.wait_until_runs(nginx="a")
     assert a.read("/run/nginx.pid") == server
+    assert a.log("heartbeat").count("Received shutdown notice from 'b'") >= 2
     for node in site.nodes:
         assert site.machines()[node.name] == booted[node.name], "neither STONITH nor the watchdog has reset it"
         assert site.status(node.name)["guard"]["pid"]
@@ -59,7 +60,8 @@ def test_a_cluster_moves_from_heartbeat_and_keeps_its_scripts(page: Reader, mach
 
     page.run(site, "Add settings that Heartbeat lacks", fill=PIPE)
     assert "failback_window" in b.read("/etc/ha.d/hamgr.toml")
-    only_peer = "cp -a /etc/ha.d own; sed -i 's/^bcast.*/ucast eth1 10.0.1.2/' own/ha.cf; ha_propagate --ha-dir own"
+    a.run("cp -a /etc/ha.d own; rm own/hamgr.toml")
+    only_peer = "sed -i 's/^bcast.*/ucast eth1 10.0.1.2/' own/ha.cf; ha_propagate --ha-dir own"
     assert "Add `ucast eth1 10.0.1.1` first" in a.run(only_peer, code=1)
     for _ in site.nodes:
         page.step(site, "Convert the files to TOML")

@@ -81,6 +81,7 @@ def test_a_database_stays_on_the_node_to_which_keepalived_moved_it(machines: Cal
     for node in site.nodes:
         for name in ("check", "master", "backup", "fault", "stop"):
             line = "true" if name == "check" else f"echo {name} >>/run/roles"
+            line += "; setsid -f sleep 600 >/dev/null 2>&1" * (name == "master")
             node.write(f"/etc/keepalived/scripts/redis_{name}.sh", f"#!/bin/sh\n{line}\n", 0o755)
     addresses = {"10.20.0.40": SHARED_ADDRESS, "10.20.0.41": "10.0.0.1", "10.20.0.42": "10.0.0.2"}
     run_keepalived(site, "redis-roles", addresses)
@@ -96,6 +97,7 @@ def test_a_database_stays_on_the_node_to_which_keepalived_moved_it(machines: Cal
         b.run("hamgr changeover finish")
         site.wait_until_runs(redis="b")
     assert b.read("/run/roles") == ""
+    b.run("pidof sleep")  # the service that notify_master started
     assert not {"master", "fault"} & set(a.read("/run/roles").split())
     b.run("hamgr standby")
     site.wait_until_runs(redis="a")
@@ -108,6 +110,8 @@ def test_routes_are_adopted_though_one_node_is_late_and_the_file_wrong(machines:
     a, b = site.nodes
     for node in site.nodes:
         node.run("ip route del default")
+        # keepalived then has its process for LVS, also on a kernel without IPVS.
+        node.write("/etc/default/keepalived", "DAEMON_ARGS=--all\n")
     addresses = {"203.0.113.25": SHARED_ADDRESS, "203.0.113.1": "10.0.0.254", "10.20.0.25": "10.0.1.100"}
     run_keepalived(site, "two-networks-routes", addresses)
     with address_stays(site, "a"):
@@ -119,6 +123,8 @@ def test_routes_are_adopted_though_one_node_is_late_and_the_file_wrong(machines:
         a.run(f"sed -i s,198.51.100.0/25,198.51.100.0/24, {FILE}")
         page.run(site, PREPARE, RETIRE, FINISH)
         site.wait_until_runs(VI_1="a")
+    for node in site.nodes:
+        node.run("systemctl is-enabled keepalived; grep -qa -e --check /proc/$(cat /run/checkers.pid)/cmdline")
     a.run("hamgr standby")
     site.wait_until_runs(VI_1="b")
     assert site.owners() == site.owners("10.0.1.100") == ["b"]
