@@ -13,8 +13,10 @@ import json
 import logging
 import pickle
 import sys
+import threading
 import time
 from collections.abc import Callable, Mapping
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
 
@@ -37,6 +39,9 @@ LOOK = 10.0
 
 EARLY_LOOK = 0.5
 """Seconds between two looks for nodes to tell, until the first LOOK: they are only just being heard."""
+
+GLANCE = 5.0
+"""Seconds for the look at files after the start."""
 
 FIRST_EXAMINATION = 60.0
 """Seconds after the start. A machine with a new state directory is examined at once."""
@@ -162,8 +167,14 @@ class Readiness:
 
     async def _glance(self) -> None:
         """Finds missing passwords, certificates and programs. It costs too little to slow a start down."""
-        with suppress(RuntimeError):  # no thread can be started now; the examination finds the same
-            self._found({**self._faults, **await asyncio.to_thread(missing_files, self._config, self._name)})
+        found: Future[dict[str, str]] = Future()
+        found.set_running_or_notify_cancel()  # a time-out does not cancel it, so a late result is no error
+        # A daemon thread, for a file on a mount that hangs must not keep hamgrd from ending.
+        reader = threading.Thread(target=lambda: found.set_result(missing_files(self._config, self._name)), daemon=True)
+        with suppress(RuntimeError, TimeoutError):  # no thread, or no answer: the examination finds the same
+            reader.start()
+            missing = await asyncio.wait_for(asyncio.wrap_future(found), GLANCE)
+            self._found(self._faults | missing)
 
     def report(self) -> None:
         """Tell the other nodes what is wrong here. Of two nodes, one that lacks the arbiter can't take over."""

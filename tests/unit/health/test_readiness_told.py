@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import subprocess
+import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
@@ -134,6 +135,19 @@ async def test_a_start_finds_missing_files_and_examines_a_new_machine(machine: P
         b.hears(a)
         assert "arbiter.identity" in str(b.unready("a"))
         assert ("lsb.script" in str(b.unready("a"))) == is_new
+
+
+async def test_a_file_that_hangs_holds_up_no_examination(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    mount_is_back = threading.Event()
+    monkeypatch.setattr("hamgr.health.readiness.GLANCE", 0.1)
+    monkeypatch.setattr("hamgr.health.readiness.missing_files", lambda *_: mount_is_back.wait() and {})
+    async with sides(machine, machine / "state", WITH_ARBITER) as (a, _b):
+        a.node.election = SimpleNamespace(initialised=False)
+        try:
+            await a.readiness.first_look()
+        finally:
+            mount_is_back.set()
+        assert "arbiter.identity" in str(a.unready("a"))
 
 
 async def test_one_of_two_nodes_tells_the_other_that_it_lacks_the_arbiter(machine: Path) -> None:
