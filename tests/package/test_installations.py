@@ -127,7 +127,7 @@ def test_the_package_is_installed_and_purged_without_a_trace(deb: Path, machine:
     assert a.run("dpkg --verify hamgr; grep -rl /tmp/hamgr-deb- /usr/lib/hamgr/unpacked || true") == ""
     assert a.attempt("systemctl is-enabled hamgrd hamgr-arbiter").stdout.split() == ["disabled"] * 2
     assert a.run("stat -c %a /etc/hamgr /var/lib/hamgr").split() == ["755", "700"]
-    a.run(f"PATH=$PATH:/usr/share/hamgr; for name in {' '.join(COMMANDS)}; do test -x \"$(command -v $name)\"; done")
+    a.run(f'PATH=$PATH:/usr/share/hamgr; for name in {" ".join(COMMANDS)}; do test -x "$(command -v $name)"; done')
     a.run("cl_status --help; grep ^hamgr-arbiter: /etc/passwd; hamgr check /usr/share/doc/hamgr/examples/example.toml")
     assert "grpcio" in a.read("/usr/share/doc/hamgr/copyright")
     assert completions(a, "hamgr maintenance of") == ["off"]

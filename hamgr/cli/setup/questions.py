@@ -180,6 +180,8 @@ def _check_option(kind: str, name: str, value: str) -> str:
 def _check_shared(taken: Collection[str], answer: str) -> str:
     if allowed := _check_option("vip", "address", answer) or _check_free(taken, answer.partition("/")[0]):
         return allowed
+    if networks.is_own(answer.partition("/")[0]):
+        return "a free address: this machine has this one now, as its own or from another cluster manager"
     if "/" in answer or networks.interface_near(answer):
         return ""
     return "an address in a network of this machine, or an address with its /PREFIX"

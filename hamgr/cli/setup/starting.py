@@ -140,3 +140,6 @@ def show_status(config: Config) -> None:
         raise Failed("hamgrd has stopped answering. See its log")
     say(f"\n{render(status)}")
     say("Setup is done." if is_well(status) else "Setup is done. `hamgr status` shows what is left to do.")
+    if config.fence_devices:
+        say("Only a real test proves that a fence device switches the right machine. Before you go live, run:")
+        say("  hamgr fence NODE    (for each node in turn; it cuts the power)")

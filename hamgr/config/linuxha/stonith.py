@@ -21,7 +21,7 @@ _NULL = "null NODE NODE"
 _NO_DEVICE = (
     "no stonith device. Unlike Heartbeat, hamgr takes over only from a node that is known to be off. If a node dies, "
     "its groups stay down until you check that it is off and run `hamgr fence ack NODE`. Give each node a device: "
-    f"`stonith_host * {_IPMI}`, or [fence.NAME] in hamgr.toml (docs/fencing.md). "
+    f"`stonith_host * {_IPMI}`, or [fence.NAME] in hamgr.toml (docs/fence-devices.md). "
     f"`stonith_host * {_NULL}` takes over without fencing, which can destroy data on a shared disk"
 )
 
@@ -120,7 +120,7 @@ def _plugin(kind: str, reading: Reading, line: Line, parameters: str) -> None:
         reading.note(
             line,
             f"the parameters of {kind} name no node, so it fences no node, and groups stay down when a node dies. "
-            f"Add [fence.NAME] for each node to {reading.directory / 'hamgr.toml'} (docs/fencing.md; Debian's "
+            f"Add [fence.NAME] for each node to {reading.directory / 'hamgr.toml'} (docs/fence-devices.md; Debian's "
             "fence-agents has an agent for most devices)",
         )
 

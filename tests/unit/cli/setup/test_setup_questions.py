@@ -55,6 +55,7 @@ def test_full_host_names_ipv6_and_a_foreign_network(tmp_path: Path) -> None:
     ("options", "said"),
     [
         ("", "--node is missing"),
+        (f"{PAIR} --address fd00::1", "this machine has this one now"),
         ("--node b=10.0.0.2 --node c=10.0.0.3", "this machine is missing"),
         ("--node a=10.0.0.7 --node b=10.0.0.2", "an address of this machine"),
         ("--node a=10.0.0.1 --node b=10.0.0.2,10.0.1.2", "every node one address"),
