@@ -135,7 +135,7 @@ def test_options_are_held_against_the_metadata() -> None:
 def test_what_the_metadata_cannot_say_is_told_by_validate_all() -> None:
     ((key, found, _),) = examine(config(device("fence_ipmilan", username="x", password="hush-hush")))
     assert key == "fence.dev.options"
-    assert found == "what fence_ipmilan refuses: You have to enter fence address"
+    assert found == "options that fence_ipmilan refuses: You have to enter fence address"
     assert "hush-hush" not in found
 
 

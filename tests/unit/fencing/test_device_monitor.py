@@ -154,7 +154,7 @@ def test_the_status_says_what_does_not_work_and_what_to_do() -> None:
     text = render(status)
     assert text.startswith("office: fence device bmc-b of b does not work from a\n")
     assert "  bmc-b of b, tried 12 s ago: answers: no answer\n" in text
-    assert "  mend bmc-b, then try it from a: fence-test\n" in text
+    assert "  repair bmc-b, then try it from a: fence-test\n" in text
     assert "bmc-c" not in text
 
 

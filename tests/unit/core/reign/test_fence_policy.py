@@ -117,7 +117,7 @@ def test_one_word_for_all_is_none_for_what_a_later_coordinator_asks() -> None:
     cluster.run(20.0)
     assert len(said(cluster, Kind.TAKEOVER_ASKED)) == 1
     assert fence_records(cluster) == []
-    assert (cluster.replies[-1].done, "confirm again" in cluster.replies[-1].text) == (False, True)
+    assert (cluster.replies[-1].done, "run the command again" in cluster.replies[-1].text) == (False, True)
 
 
 def test_in_mode_manual_one_word_for_all_is_refused() -> None:
