@@ -29,7 +29,8 @@ PATIENCE = 60.0
 
 
 class ChangeoverHandler:
-    """look: probes a group. health_known: whether all health checks have come to a result."""
+    """look: probes a group. health_known: whether all health checks have come to a result. only_watches: this
+    hamgrd started beside the old manager."""
 
     def __init__(
         self,
@@ -38,7 +39,9 @@ class ChangeoverHandler:
         links: Links,
         look: Callable[[str], Awaitable[tuple[GroupState, str]]],
         health_known: Callable[[], bool],
+        only_watches: bool,
     ) -> None:
+        self._only_watches = only_watches
         self._state_dir, self._status, self._look, self._health_known = state_dir, status, look, health_known
         self._asked: OutgoingRequests[InquiryTold] = OutgoingRequests(links)
         self._served: IncomingRequests[InquiryTold] = IncomingRequests(links)
@@ -85,6 +88,8 @@ class ChangeoverHandler:
         found = pb.ChangeoverOfNode(node=status.node, health_known=self._health_known())
         try:
             found.step = await asyncio.to_thread(read_step, self._state_dir)
+            if found.step == Step.RETIRED and self._only_watches:
+                found.step = Step.PREPARED  # `retire` has not restarted this hamgrd yet, so it could never take over
             if about == COMMIT and found.step == Step.RETIRED:
                 await asyncio.to_thread(write_step, self._state_dir, Step.NONE)
                 found.step = Step.NONE

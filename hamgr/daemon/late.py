@@ -100,6 +100,7 @@ class Late:
             links,
             lambda group: early.groups[group].look(),
             lambda: self.checks is None or self.checks.steady,
+            node.me.only_watches,
         )
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,

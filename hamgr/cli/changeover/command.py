@@ -11,6 +11,7 @@ import contextlib
 import os
 import re
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 from hamgr.cli import units
@@ -22,10 +23,11 @@ from hamgr.cli.setup.dialogue import say
 from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.services import Unit, has_systemd, run, shown
 from hamgr.config.model import DEFAULT_CONFIG
+from hamgr.core.cluster_state import ClusterState
 from hamgr.core.effects import InitialisedRecord
 from hamgr.resources.systemd import drop_ins
 from hamgr.state.changeover import Step, read_step, write_step
-from hamgr.state.store import StateStore, StoreError
+from hamgr.state.store import DATABASE, StateStore, StoreError
 
 _STANDS = {
     Step.NONE: "no change-over is in progress",
@@ -74,6 +76,9 @@ class Steps:
         manager = old_manager()
         if self._step is Step.NONE and manager.drop_in.exists():
             refuse([f"hamgr has already taken over from {manager.name} here"])
+        if self._step is Step.NONE and (self._config.state_dir / DATABASE).exists():
+            with self._unused_store():
+                pass  # refuses before the units are replaced
         manager.check()
         refuse(checks.shared_links(self._config, self._me))
         checks.check_machine(self._loaded)
@@ -82,8 +87,7 @@ class Steps:
         daemon = Unit("hamgrd")
         self._require_same_files()
         if self._step is Step.NONE:
-            # The store is locked while a hamgrd runs. A restart of that one would stop its groups.
-            with contextlib.closing(StateStore(self._config.state_dir, self._config.spec.name, self._me)) as store:
+            with self._unused_store() as store:
                 store.write(InitialisedRecord(0))
         self._reach(Step.PREPARED)
         self._cluster.restart_daemon()
@@ -152,6 +156,18 @@ class Steps:
         self._cluster.restart_daemon()
         self._cluster.wait_for_members()
         self._cluster.wait_until_fit()
+
+    @contextlib.contextmanager
+    def _unused_store(self) -> Iterator[StateStore]:
+        """A member of a hamgr cluster must not begin to watch: it would hold that cluster in maintenance.
+
+        The store is locked while a hamgrd runs."""
+        directory = self._config.state_dir
+        with contextlib.closing(StateStore(directory, self._config.spec.name, self._me)) as store:
+            stored = store.load()
+            if stored.epoch or stored.state != ClusterState():
+                refuse([f"{self._me} is already in a hamgr cluster. If that is gone for good, delete {directory}"])
+            yield store
 
     def _require_same_files(self) -> None:
         """With another state directory, hamgrd would not know that it must only watch."""

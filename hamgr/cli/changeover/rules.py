@@ -80,10 +80,12 @@ def _not_retired(nodes: Nodes, me: str) -> Iterator[str]:
 
 
 def _against_any(nodes: Nodes, groups: Collection[str]) -> Iterator[str]:
+    # The last step leaves a retired node without a step. A third node may have gone back just before that.
+    finishing = any(node.step == Step.FINISHING for node in nodes)
     for node in nodes:
         if node.problem:
             yield f"{node.node}: {node.problem}"
-        elif node.step in (Step.NONE, Step.BACK):
+        elif node.step == Step.BACK or (node.step == Step.NONE and not finishing):
             yield f"{node.node} is not prepared. Run `hamgr changeover prepare` there"
     yield from _partial(nodes)
     if not groups:

@@ -43,3 +43,21 @@ def test_the_last_manager_ends_only_when_no_node_can_go_back() -> None:
     assert list(rules.against_ending(pair(), "a"))
     assert list(rules.against_ending(pair(step="", problem="no answer"), "a"))
     assert not list(rules.against_ending(pair(step=""), "a"))
+
+
+def test_a_third_node_that_went_back_during_the_last_step_can_retire_again() -> None:
+    nodes = [*pair(step=""), pb.ChangeoverOfNode(node="c", step="prepared")]
+    nodes[0].step = "finishing"
+    assert list(rules.against_ending(nodes, "a"))
+    assert not list(rules.against_retiring(nodes, "c", ["web"]))
+
+
+def test_an_absent_node_another_file_and_a_lost_quorum_are_refused() -> None:
+    status = pb.ClusterStatus(quorate=False)
+    status.nodes.add(name="a", state="self", config="1111")
+    status.nodes.add(name="b", state="online", config="2222")
+    status.nodes.add(name="c", state="dead")
+    other, absent, quorum = rules.against_cluster(status, "1111")
+    assert "on b runs another configuration" in other
+    assert "on c is not online" in absent
+    assert "no quorum" in quorum
