@@ -13,7 +13,7 @@ export PATH := $(PATH):/usr/sbin:/sbin
 unexport PYTHONDONTWRITEBYTECODE
 # Labs mostly wait: two at a time take half as long. What a busy machine made late is tried once more, and told of (R). A
 # broken promise, two owners at once or an acknowledged row that is lost, fails the first time.
-LAB_TESTS = $(BIN)/pytest tests/package tests/lab tests/manual -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise -raR
+LAB_TESTS = $(BIN)/pytest tests/package tests/lab tests/manual -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise --rerun-show-tracebacks -raR
 PROTO := proto/hamgr/v1/cluster.proto proto/hamgr/v1/arbiter.proto proto/hamgr/v1/admin.proto
 PROTOC = PATH="$(abspath $(BIN)):$$PATH" $(BIN)/python -m grpc_tools.protoc -I proto --python_out=$(1) --pyi_out=$(1) --grpc_python_out=$(1) \
   --mypy_grpc_out=quiet:$(1) $(PROTO)
@@ -32,7 +32,7 @@ endef
 all: test
 
 test: lint
-	$(BIN)/pytest tests --ignore=tests/lab --ignore=tests/manual --ignore=tests/package --ignore=tests/vm -n 2 --dist loadfile --reruns 1 -raR
+	$(BIN)/pytest tests --ignore=tests/lab --ignore=tests/manual --ignore=tests/package --ignore=tests/vm -n 2 --dist loadfile --reruns 1 --rerun-show-tracebacks -raR
 	$(BIN)/python -m hamgr.sim --seeds $(SEEDS)
 	for rare in --watchdog --no-arbiter "--arbiter disk"; do $(BIN)/python -m hamgr.sim $$rare --seeds 100 || exit; done
 	$(LAB_TESTS)

@@ -50,6 +50,15 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker(pytest.mark.timeout(TIMEOUT))
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Function) -> None:
+    """A test that is tried again gets new machines: its first try left the shared ones half changed."""
+    if getattr(item, "execution_count", 1) > 1:
+        for *_overridden, fixture in item._fixtureinfo.name2fixturedefs.values():
+            if fixture.scope == "module":
+                fixture.finish(item._request)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Function) -> Generator[None]:
     yield

@@ -133,6 +133,10 @@ class Host(Machine):
         """Put its disk into other hardware, and boot that."""
         self.power_off()
         self.lab.request("new-cards", machine=self.name)
+        # Real hardware takes so long to change that the neighbours forget the old cards.
+        for name, pid in self.lab.machines().items():
+            if pid is not None:
+                self.lab[name].run("ip neighbour flush all")
         self.power_on()
 
     def replace(self) -> None:

@@ -62,6 +62,8 @@ def test_a_node_is_added_replaced_moved_and_removed(built: tuple[Machines, Reade
     wait_for_state(site, "a", "c", "dead")
     assert "hamgr fence ack c" in a.run("hamgr setup --replace c", 1)
     page.step(site, "Replace a dead machine", answers=[("confirm: ", "c")])
+    # An attempt that is under way would switch the new machine off.
+    site.wait(lambda: not any(site.status(node)["fences"] for node in "ab"), 120, "the last attempt to fence c to end")
     c.replace()
     site.bmc("c").normal()
     joins(site, page, "Replace a dead machine")
