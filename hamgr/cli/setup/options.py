@@ -7,7 +7,7 @@ from pathlib import Path
 
 from hamgr.machine.arguments import number
 
-PORT = 5414
+PORT = 5415
 
 OF_A_NODE = ("node", "fence", "fence_address", "fence_option")
 OF_A_CLUSTER = ("cluster", "address", "service", "group", "deadtime", "fence_user", "fence_password_file")
