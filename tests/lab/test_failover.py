@@ -167,7 +167,7 @@ def test_an_arbiter_killed_in_the_middle_of_a_decision_votes_once(lab) -> None:
 
 @pytest.mark.parametrize("mood", ["refuse", "hang"])
 def test_nothing_starts_while_the_bmc_does_not_confirm_and_an_operator_can_release_it(lab, mood: str) -> None:
-    cluster: Lab = lab(**FAST)
+    cluster: Lab = lab(**FAST | {"lease": "60s"})  # at its end, a's guard would remove the address
     cluster.wait_for_owner("a")
     getattr(cluster.bmc("a"), mood)()
     socket = str(cluster.layout.admin_socket("b"))

@@ -116,23 +116,35 @@ def start(site: Machines, text: str = "") -> None:
     for script in ("hamgr init; systemctl enable hamgrd", "systemctl start hamgrd"):
         for node in nodes:
             node.run(script)
-    settle(site)
+    settle(site, arbiter="identity" in tables.get("arbiter", {}))
 
 
 def push(site: Machines, text: str) -> None:
     """Change the running cluster to this file. Returns when all groups run."""
-    site.nodes[0].write("/root/pushed.toml", text)
-    site.nodes[0].run("hamgr config push /root/pushed.toml")
-    settle(site)
+    node = site.nodes[0]
+    same_arbiter = tomllib.loads(text).get("arbiter") == tomllib.loads(node.read(FILE)).get("arbiter")
+    votes = _arbiter_votes(site.status(node.name))
+    node.write("/root/pushed.toml", text)
+    node.run("hamgr config push /root/pushed.toml")
+    settle(site, arbiter=same_arbiter and votes)
 
 
-def settle(site: Machines) -> None:
-    """Wait until the nodes that are on see each other as members, and all groups as started."""
+def _arbiter_votes(status: dict[str, Any]) -> bool:
+    return status["arbiter"]["connected"] and status["arbiter"]["voter"]
+
+
+def settle(site: Machines, arbiter: bool = False) -> None:
+    """Wait until the nodes that are on see each other as members, and all groups as started.
+
+    arbiter: also until it answers them. A daemon that has just started hears the nodes first.
+    """
     tables = tomllib.loads(site.nodes[0].read(FILE))
     names = {node.name for node in site.nodes} & set(tables["node"])
 
     def settled(name: str) -> bool:
         status = site.status(name)
+        if arbiter and not _arbiter_votes(status):
+            return False
         members = {one["name"] for one in status["nodes"] if one["state"] in ("self", "online")}
         started = {one["name"] for one in status["groups"] if one["state"] == "started"}
         return bool(status["coordinator"]) and names <= members and started == set(tables.get("group", ()))
