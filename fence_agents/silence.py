@@ -178,14 +178,17 @@ class Connection:
         address = self._address
         family = socket.AF_INET6 if address.version == 6 else socket.AF_INET
         with socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as stream:
-            connecting = asyncio.get_running_loop().sock_connect(stream, (address.host, address.port))
+            loop = asyncio.get_running_loop()
+            connecting = loop.create_task(loop.sock_connect(stream, (address.host, address.port)))
             try:
-                await asyncio.wait_for(connecting, ANSWER_TIMEOUT)
-            except (ConnectionRefusedError, ConnectionResetError):
-                return True
-            except (TimeoutError, OSError):
-                return False
-        return True
+                # If this process was stalled, the answer and the time-out come together. The answer counts.
+                await asyncio.wait({connecting}, timeout=ANSWER_TIMEOUT)
+            finally:
+                connecting.cancel()
+                (result,) = await asyncio.gather(connecting, return_exceptions=True)
+        if isinstance(result, Exception) and not isinstance(result, OSError):
+            raise result
+        return result is None or isinstance(result, ConnectionRefusedError | ConnectionResetError)
 
 
 class Echo:

@@ -97,7 +97,8 @@ class Login:
         where = f"{self._user}@{self.ip} port {self.port}"
         try:
             try:
-                line = await asyncio.wait_for(session.line(), self._timeout)
+                async with asyncio.timeout(self._timeout):
+                    line = await session.line()
             except TimeoutError:
                 raise FenceError(f"no login to {where} within {self._timeout:g} s; no command was sent") from None
             if line.startswith(FAILED):

@@ -114,7 +114,8 @@ async def _answers(registry: Registry, ended: asyncio.Event) -> bool:
                 log.warning("waiting, no cluster is served yet: %s", error)
             notify(f"EXTEND_TIMEOUT_USEC={int(PATIENCE * 1e6)}\nSTATUS=waiting: {error}")
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(ended.wait(), LOOK_AGAIN)
+            async with asyncio.timeout(LOOK_AGAIN):
+                await ended.wait()
     return False
 
 

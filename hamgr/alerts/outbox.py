@@ -117,4 +117,5 @@ class Outbox:
         """Wait, unless it is to end."""
         if seconds > 0:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._finishing.wait(), seconds)
+                async with asyncio.timeout(seconds):
+                    await self._finishing.wait()

@@ -52,7 +52,8 @@ async def end(process: asyncio.subprocess.Process) -> None:
     be killed."""
     for last in (False, True):
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(process.wait(), GOODBYE)
+            async with asyncio.timeout(GOODBYE):
+                await process.wait()
             return
         if not last:
             with contextlib.suppress(ProcessLookupError):

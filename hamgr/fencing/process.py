@@ -92,19 +92,18 @@ async def _run_process(argv: Sequence[str], stdin: str, timeout: float) -> Agent
         process.stdin.write(stdin.encode())
     process.stdin.close()
     output = asyncio.gather(_drain(process.stdout), _drain(process.stderr), process.wait())
-    timed_out = False
     try:
-        await asyncio.wait_for(asyncio.shield(output), timeout)
-    except TimeoutError:
-        timed_out = True
-        signal_group(process.pid, signal.SIGTERM)
-        await asyncio.wait({output}, timeout=GENTLY)
+        await asyncio.wait({output}, timeout=timeout)
+        timed_out = not output.done()
+        if timed_out:
+            signal_group(process.pid, signal.SIGTERM)
+            await asyncio.wait({output}, timeout=GENTLY)
     finally:
         # Also after a cancellation: an agent never outlives the call that started it.
         if not output.done():
             signal_group(process.pid, signal.SIGKILL)
+            output.add_done_callback(lambda left: left.cancelled() or left.exception())  # nobody may await it
     if timed_out and not (await asyncio.wait({output}, timeout=DYING))[0]:
-        output.add_done_callback(lambda left: left.cancelled() or left.exception())  # nobody awaits it
         said = "it was killed, but hangs in the kernel, and may still take effect"
         return AgentExit(None, "", said, time.monotonic() - began, output)  # the next device must have its turn
     stdout, stderr, code = await output

@@ -56,7 +56,8 @@ class WarmWorker:
 
     async def wait_ready(self, timeout: float) -> None:
         """Until it can take calls. Raises TimeoutError."""
-        await asyncio.wait_for(self._ready.wait(), timeout)
+        async with asyncio.timeout(timeout):
+            await self._ready.wait()
 
     async def close(self) -> None:
         if self._keeper is not None:
@@ -74,17 +75,18 @@ class WarmWorker:
         self._waiting[number] = answer
         self._writer.write(frame({"id": number, "agent": agent, "stdin": stdin, "timeout": timeout}))
         try:
-            result = await asyncio.wait_for(answer, timeout + GRACE)
-        except TimeoutError:
-            if self._process is not None and self._process.returncode is None:
-                self._process.kill()
-            raise WorkerLost(f"the warm fence worker hung for {timeout + GRACE:g} s and was killed") from None
+            await asyncio.wait({answer}, timeout=timeout + GRACE)
         except asyncio.CancelledError:
             if self._writer is not None:
                 self._writer.write(frame({"cancel": number}))
             raise
         finally:
             self._waiting.pop(number, None)
+        if not answer.done():
+            if self._process is not None and self._process.returncode is None:
+                self._process.kill()
+            raise WorkerLost(f"the warm fence worker hung for {timeout + GRACE:g} s and was killed")
+        result = answer.result()
         if "not_asked" in result:
             raise NotAsked(f"{agent} can't be run now: {result['not_asked']}")
         return AgentExit(result["code"], result["stdout"], result["stderr"], time.monotonic() - began)

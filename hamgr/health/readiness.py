@@ -173,7 +173,8 @@ class Readiness:
         reader = threading.Thread(target=lambda: found.set_result(missing_files(self._config, self._name)), daemon=True)
         with suppress(RuntimeError, TimeoutError):  # no thread, or no answer: the examination finds the same
             reader.start()
-            missing = await asyncio.wait_for(asyncio.wrap_future(found), GLANCE)
+            async with asyncio.timeout(GLANCE):
+                missing = await asyncio.wrap_future(found)
             self._found(self._faults | missing)
 
     def report(self) -> None:

@@ -96,7 +96,8 @@ class Explanations:
         loop = asyncio.get_running_loop()
         while self._waiting:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._ending.wait(), QUIET)
+                async with asyncio.timeout(QUIET):
+                    await self._ending.wait()
             said, self._waiting = self._waiting, []
             try:
                 await loop.run_in_executor(self._disk, self._insert, said)

@@ -218,3 +218,18 @@ async def test_all_is_not_well_while_a_vote_is_missing(machine: Path) -> None:
     assert is_well(well)
     assert not is_well(replace(well, role="learning"))
     assert not is_well(replace(well, arbiter=ArbiterStatus(True, True, 0.1, voter=False)))
+
+
+@pytest.mark.parametrize("turns", range(8))
+async def test_it_can_be_closed_at_any_moment_of_its_first_look(machine: Path, turns: int) -> None:
+    async with sides(machine, machine / "state") as (a, _):
+        a.node.election = SimpleNamespace(initialised=True)
+        before = set(threading.enumerate())
+        a.readiness.start()
+        for _ in range(turns):
+            await asyncio.sleep(0)
+            for reader in set(threading.enumerate()) - before:
+                reader.join(10)
+        closing = asyncio.create_task(a.readiness.close())
+        await asyncio.wait([closing], timeout=10)
+        assert closing.done()
