@@ -58,6 +58,7 @@ def status_to_proto(status: Status) -> pb.ClusterStatus:
                 config=node.config,
                 votes=node.votes,
                 unready=node.unready,
+                maintenance=node.maintenance,
             )
             for node in status.nodes
         ],
@@ -77,6 +78,7 @@ def status_to_proto(status: Status) -> pb.ClusterStatus:
         warnings=status.warnings,
         without_reserve=status.without_reserve,
         maintenance=status.maintenance,
+        network_maintenance=status.network_maintenance,
         pushing=status.pushing,
         override=status.override,
         electorate=status.electorate,
@@ -101,6 +103,7 @@ def group_to_proto(group: GroupStatus) -> pb.GroupStatus:
         why=group.why,
         failures=map(failure_out, group.failures),
         held=group.held,
+        maintenance=group.maintenance,
     )
 
 
@@ -117,6 +120,7 @@ def group_from_proto(group: pb.GroupStatus) -> GroupStatus:
         tuple(group.why),
         tuple(map(failure_in, group.failures)),
         group.held,
+        group.maintenance,
     )
 
 
@@ -162,6 +166,7 @@ def status_from_proto(proto: pb.ClusterStatus) -> Status:
         warnings=tuple(proto.warnings),
         without_reserve=dict(proto.without_reserve),
         maintenance=proto.maintenance,
+        network_maintenance=proto.network_maintenance,
         pushing=proto.pushing,
         override=proto.override,
         electorate=proto.electorate,
@@ -188,6 +193,7 @@ def _node(proto: pb.NodeStatus) -> NodeStatus:
         proto.config,
         proto.votes,
         tuple(proto.unready),
+        proto.maintenance,
     )
 
 

@@ -201,6 +201,9 @@ class Service(admin_pb2_grpc.AdminServicer):
         verb = Verb.MAINTENANCE_ON if request.on else Verb.MAINTENANCE_OFF
         return await self._ask(verb, "", "", request.operator)
 
+    async def MaintenanceOf(self, request: pb.MaintenanceOfRequest, context: Any) -> pb.Answer:
+        return pb.Answer(done=False, text="this version has only the maintenance of the whole cluster")
+
     async def Changeover(self, request: pb.ChangeoverRequest, context: Any) -> pb.ChangeoverReport:
         return await self._handlers.changeover.survey(request.commit)
 

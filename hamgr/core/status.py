@@ -43,6 +43,8 @@ class NodeStatus:
     votes: int = 1
     unready: tuple[str, ...] = ()
     """The host's knowledge, not the core's: what somebody should mend there before the node is needed."""
+    maintenance: bool = False
+    """This node is in a maintenance of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,8 @@ class GroupStatus:
     """The last one on each node, until somebody says `hamgr cleanup`."""
     held: str = ""
     """The node where an operator wants it, until somebody says `hamgr release`; "" when the cluster chooses."""
+    maintenance: bool = False
+    """hamgr leaves it alone: it is in a maintenance of its own, or its node is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,3 +180,5 @@ class Status:
     """The groups that no other node could run if their own died now, with the reason; of many, some."""
     guard: GuardStatus | None = None
     """The host's, too; None where none is configured."""
+    network_maintenance: bool = False
+    """With `maintenance`: no watchdog resets a node that loses all others."""

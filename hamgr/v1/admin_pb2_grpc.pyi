@@ -52,6 +52,7 @@ class AdminStub:
     SwitchConfig: _grpc.UnaryUnaryMultiCallable[_admin_pb2.SwitchConfigRequest, _admin_pb2.Answer]
     WithdrawConfig: _grpc.UnaryUnaryMultiCallable[_admin_pb2.WithdrawConfigRequest, _admin_pb2.Answer]
     Maintenance: _grpc.UnaryUnaryMultiCallable[_admin_pb2.MaintenanceRequest, _admin_pb2.Answer]
+    MaintenanceOf: _grpc.UnaryUnaryMultiCallable[_admin_pb2.MaintenanceOfRequest, _admin_pb2.Answer]
     OverrideQuorum: _grpc.UnaryUnaryMultiCallable[_admin_pb2.OverrideQuorumRequest, _admin_pb2.Answer]
     AcceptArbiter: _grpc.UnaryUnaryMultiCallable[_admin_pb2.AcceptArbiterRequest, _admin_pb2.Answer]
     FenceDrbdPeer: _grpc.UnaryUnaryMultiCallable[_admin_pb2.FenceDrbdPeerRequest, _admin_pb2.FenceDrbdPeerReply]
@@ -83,6 +84,7 @@ class AdminAsyncStub(AdminStub):
     SwitchConfig: _aio.UnaryUnaryMultiCallable[_admin_pb2.SwitchConfigRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     WithdrawConfig: _aio.UnaryUnaryMultiCallable[_admin_pb2.WithdrawConfigRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     Maintenance: _aio.UnaryUnaryMultiCallable[_admin_pb2.MaintenanceRequest, _admin_pb2.Answer]  # type: ignore[assignment]
+    MaintenanceOf: _aio.UnaryUnaryMultiCallable[_admin_pb2.MaintenanceOfRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     OverrideQuorum: _aio.UnaryUnaryMultiCallable[_admin_pb2.OverrideQuorumRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     AcceptArbiter: _aio.UnaryUnaryMultiCallable[_admin_pb2.AcceptArbiterRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     FenceDrbdPeer: _aio.UnaryUnaryMultiCallable[_admin_pb2.FenceDrbdPeerRequest, _admin_pb2.FenceDrbdPeerReply]  # type: ignore[assignment]
@@ -235,6 +237,13 @@ class AdminServicer(metaclass=_abc_1.ABCMeta):
     def Maintenance(
         self,
         request: _admin_pb2.MaintenanceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.Answer, _abc.Awaitable[_admin_pb2.Answer]]: ...
+
+    @_abc_1.abstractmethod
+    def MaintenanceOf(
+        self,
+        request: _admin_pb2.MaintenanceOfRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.Answer, _abc.Awaitable[_admin_pb2.Answer]]: ...
 
