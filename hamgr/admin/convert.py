@@ -104,6 +104,7 @@ def group_to_proto(group: GroupStatus) -> pb.GroupStatus:
         failures=map(failure_out, group.failures),
         held=group.held,
         maintenance=group.maintenance,
+        addresses=group.addresses,
     )
 
 
@@ -121,6 +122,7 @@ def group_from_proto(group: pb.GroupStatus) -> GroupStatus:
         tuple(map(failure_in, group.failures)),
         group.held,
         group.maintenance,
+        tuple(group.addresses),
     )
 
 

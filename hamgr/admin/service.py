@@ -11,8 +11,10 @@ from typing import Any
 
 import grpc
 
+from hamgr.admin.calls import Audit, Checked, caller_of, unrecorded
 from hamgr.admin.changeover import ChangeoverHandler
 from hamgr.admin.convert import event_to_proto, status_to_proto
+from hamgr.admin.description import DescriptionHandler
 from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
 from hamgr.admin.history import FenceHistory
@@ -54,14 +56,15 @@ class Handlers:
     fences: FenceHandler
     inquiries: InquiryHandler
     changeover: ChangeoverHandler
+    description: DescriptionHandler
 
 
 class AdminServer:
     """Opens with `start`, ends with `close`."""
 
-    def __init__(self, path: Path, host: RunningNode, handlers: Handlers) -> None:
+    def __init__(self, path: Path, host: RunningNode, handlers: Handlers, audit: Audit = unrecorded) -> None:
         self._path = path
-        self._service = Service(host, handlers)
+        self._service: Any = Checked(Service(host, handlers), audit)
         self._server: grpc.aio.Server | None = None
 
     async def start(self) -> None:
@@ -92,6 +95,12 @@ class Service(admin_pb2_grpc.AdminServicer):
     def __init__(self, host: RunningNode, handlers: Handlers) -> None:
         self._host = host
         self._handlers = handlers
+
+    async def Describe(self, request: pb.DescribeRequest, context: Any) -> pb.Description:
+        return self._handlers.description.describe(self._host.status(), caller_of(request, context))
+
+    async def GetConfig(self, request: pb.ConfigRequest, context: Any) -> pb.ConfigText:
+        return self._handlers.description.config()
 
     async def TestFences(self, request: pb.TestFencesRequest, context: Any) -> AsyncIterator[pb.FenceTrial]:
         async for tried in self._handlers.fences.try_all():
@@ -130,7 +139,7 @@ class Service(admin_pb2_grpc.AdminServicer):
         return self._handlers.links.report()
 
     async def GetStatus(self, request: pb.StatusRequest, context: Any) -> pb.ClusterStatus:
-        return status_to_proto(self._host.status())
+        return self._handlers.description.with_addresses(status_to_proto(self._host.status()))
 
     async def Explain(self, request: pb.ExplainRequest, context: Any) -> pb.ExplainReply:
         return await self._handlers.inquiries.explain(request.group)

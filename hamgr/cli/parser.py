@@ -183,10 +183,11 @@ def _add_setup(command: _Commands) -> None:
     over.add_argument("verb", nargs="?", choices=verbs, default="status", help=text)
     over.add_argument("--node", default="", help="this node's name (default: the host name)")
     _key_arguments(command("key", "cli.keys:key", "create, list and change the cluster's keys"))
-    tls = command("tls", "cli.tls:tls", "create certificates for gRPC links", json=False)
-    tls.add_argument("verb", choices=("ca", "issue"), help="create the authority, or issue a node's certificate")
+    tls = command("tls", "cli.tls:tls", "create certificates for nodes and people", json=False)
+    tls.add_argument("verb", choices=("ca", "issue"), help="create the authority, or issue a certificate")
     tls.add_argument("directory", metavar="DIRECTORY", help="directory of the authority; keep it off the nodes")
-    tls.add_argument("node", nargs="?", default="", metavar="NODE", help="(issue) name of the node")
+    tls.add_argument("node", nargs="?", default="", metavar="NAME", help="(issue) name of the node or the person")
+    tls.add_argument("--role", choices=("viewer", "operator", "admin"), help="(issue) for a person with this role")
     tls.add_argument(
         "--days",
         type=arguments.number(1, 3650),

@@ -45,16 +45,24 @@ def normal(value: str) -> str:
     return str(ipaddress.ip_address(value))
 
 
-def split_port(value: str) -> tuple[str, int | None]:
-    """ "10.0.0.1:5411" or "[fd00::1]:5411" as address and port; None without a port. ValueError: neither."""
+def split_port(value: str, anywhere: Container[str] = ()) -> tuple[str, int | None]:
+    """ "10.0.0.1:5411" or "[fd00::1]:5411" as address and port; None without a port. ValueError: neither.
+
+    anywhere: the wildcard addresses that are allowed too.
+    """
     match = re.fullmatch(r"\[([^\]]+)\](?::([0-9]{1,5}))?|([^:]+)(?::([0-9]{1,5}))?", value, re.ASCII)
     if match is None:
         address, port = value, None
     else:
         address, port = match[1] or match[3], match[2] or match[4]
-    if check_address(address) or (port is not None and not 1 <= int(port) <= HIGHEST_PORT):
+    wrong = address not in anywhere and check_address(address)
+    if wrong or (port is not None and not 1 <= int(port) <= HIGHEST_PORT):
         raise ValueError('an IPv4 or IPv6 address, with a port if need be: "10.0.0.1:5411", "[fd00::1]:5411"')
     return normal(address), None if port is None else int(port)
+
+
+def with_port(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def free_name(name: str, taken: Container[str]) -> str:

@@ -20,6 +20,7 @@ DEFAULT_LINK_PORT = 694
 DEFAULT_ARBITER_PORT = 5410
 DEFAULT_ARBITER_TLS_PORT = 5412
 DEFAULT_JOIN_PORT = 5413
+DEFAULT_ADMIN_PORT = 5414
 DEFAULT_BAUD = 19200
 DEFAULT_FENCE_DELAY = 2.0
 
@@ -129,6 +130,30 @@ class TlsConfig:
     ca: Path
     certificate: Path
     key: Path
+
+
+class Role(enum.StrEnum):
+    """What a person may do over the network. Each role includes those before it."""
+
+    VIEWER = "viewer"
+    OPERATOR = "operator"
+    ADMIN = "admin"
+
+    def includes(self, other: Role) -> bool:
+        order = list(Role)
+        return order.index(self) >= order.index(other)
+
+
+@dataclass(frozen=True, slots=True)
+class AdminConfig:
+    """listen: node -> address and port; a node that is missing does not listen. roles: they go before the role in a
+    certificate. All names of people are in lower case."""
+
+    listen: dict[str, tuple[str, int]]
+    tls: TlsConfig
+    roles: dict[str, Role] = field(default_factory=dict)
+    revoked_names: frozenset[str] = frozenset()
+    revoked_serials: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,6 +328,7 @@ class Config:
     routes: tuple[RouteConfig, ...] = ()
     sites: tuple[SiteConfig, ...] = ()
     tls: TlsConfig | None = None
+    admin: AdminConfig | None = None
     alerts: tuple[AlertConfig, ...] = ()
     doubts: tuple[tuple[str, str], ...] = field(default=(), compare=False)
     """Keys whose values are valid but probably mistyped, each with a question for the administrator."""

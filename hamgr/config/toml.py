@@ -25,6 +25,7 @@ from hamgr.config.model import (
 from hamgr.config.problems import ConfigError, Problem, describe
 from hamgr.config.table import FEW, Mistakes, Table, did_you_mean, either
 from hamgr.config.tables import (
+    admin,
     alerts,
     arbiter,
     capacity,
@@ -174,7 +175,8 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
         health_checks=health_checks.read(root, group_specs),
         routes=routes.read(root, node_tables, all_links),
         sites=sites.read(root, node_tables, [device.name for device in devices]),
-        tls=_tls(root),
+        tls=(tls := _tls(root)),
+        admin=admin.read(root, node_tables, all_links, tls),
         fence_check_interval=_fence_check_interval(cluster),
         alerts=alerts.read(root),
         fence_reboots=cluster.choice("fence_action", "off", ("off", "reboot")) == "reboot",

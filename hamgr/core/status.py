@@ -70,6 +70,8 @@ class GroupStatus:
     """The node where an operator wants it, until somebody says `hamgr release`; "" when the cluster chooses."""
     maintenance: bool = False
     """hamgr leaves it alone: it is in a maintenance of its own, or its node is."""
+    addresses: tuple[str, ...] = ()
+    """Of its vip resources. The admin service adds them from the configuration."""
 
 
 @dataclass(frozen=True, slots=True)

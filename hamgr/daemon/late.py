@@ -10,6 +10,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from hamgr.admin.changeover import ChangeoverHandler
+from hamgr.admin.description import DescriptionHandler
 from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
 from hamgr.admin.history import FenceHistory
@@ -104,7 +105,7 @@ class Late:
         )
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,
-            self.inquiries, self.changeover,
+            self.inquiries, self.changeover, DescriptionHandler(config),
         )  # fmt: skip
         self.admin = AdminServer(config.admin_socket, host, handlers)
         listeners = (self.readiness, self.push, self.history, self.drbd, self.fences, self.changeover, self.inquiries)

@@ -114,6 +114,9 @@ def _add_options(parser: argparse.ArgumentParser) -> None:
         "--baud", type=int, default=defaults.baud, help="speed of the serial line (default: %(default)s)"
     )
     parser.add_argument("--tls", action="store_true", help="gRPC links use mutual TLS")
+    parser.add_argument(
+        "--admin", action="store_true", help="open the admin port, and create a certificate for each role"
+    )
     parser.add_argument("--pings", action="store_true", help="the client machine is a ping target of the nodes")
     parser.add_argument("--realtime", action="store_true", help="hamgrd runs with realtime = true")
     parser.add_argument("--no-arbiter", dest="arbiter", action="store_false", help="run without an arbiter")
@@ -156,6 +159,7 @@ def _up(args: argparse.Namespace) -> int:
         links=tuple(args.links.split(",")),
         baud=args.baud,
         tls=args.tls,
+        admin=args.admin,
         pings=args.pings,
         realtime=args.realtime,
         groups=_content(args.groups),

@@ -6,17 +6,21 @@ from __future__ import annotations
 
 import os
 import secrets
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+from hamgr.config.model import Role
 from hamgr.lab import hafiles
 from hamgr.lab.links import LINKS, WIRE, LabLink
 from hamgr.lab.machine import FIRST_BOOT
 from hamgr.lab.namespaces import LabError
 from hamgr.lab.plan import (
+    ADMIN_PORT,
     ARBITER,
     ARBITER_PORT,
+    CLIENT,
     ETCD_CLIENTS,
     VIP,
     VIP_OF_B,
@@ -55,9 +59,9 @@ def hamgr_toml(options: Options, layout: Layout) -> str:
     if options.pings:
         lines += ["", "[ping.gateway]", f'targets = ["{client_address()}"]']
     if options.tls:
-        here = layout.here
-        lines += ["", "[tls]", f'ca = "{layout.tls}/ca.pem"']
-        lines += [f'certificate = "{here}/node.pem"', f'key = "{here}/node.key"']
+        lines += ["", "[tls]", *_tls_files(layout)]
+    if options.admin:
+        lines += ["", "[admin]", f'listen = "0.0.0.0:{ADMIN_PORT}"', *([] if options.tls else _tls_files(layout))]
     if options.fences:
         lines += ["", layout.placed(options.fences)]
     elif options.fencing is not Fencing.NONE:
@@ -65,6 +69,10 @@ def hamgr_toml(options: Options, layout: Layout) -> str:
             lines += ["", *_fence_device(options, layout, node)]
     lines += ["", layout.placed(options.groups)] if options.groups else _groups(options, layout)
     return "\n".join([*lines, ""])
+
+
+def _tls_files(layout: Layout) -> list[str]:
+    return [f'ca = "{layout.tls}/ca.pem"', f'certificate = "{layout.here}/node.pem"', f'key = "{layout.here}/node.key"']
 
 
 def _cluster(options: Options, layout: Layout) -> list[str]:
@@ -238,8 +246,10 @@ def write(options: Options, layout: Layout) -> None:
             _make_key(layout.key, options.key_method)
     if any(LINKS[name].network == WIRE for name in options.links):
         layout.wire.mkdir()
-    if options.tls:
+    if options.tls or options.admin:
         _make_certificates(options, layout)
+    if options.admin:
+        _make_people(layout)
     layout.nginx_script.write_text(nginx_script(layout.here))
     layout.nginx_script.chmod(0o755)
     for name, text in options.scripts.items():
@@ -280,6 +290,14 @@ def _make_certificates(options: Options, layout: Layout) -> None:
         _hamgr("tls", "issue", str(layout.tls), node)
         for file in ("pem", "key"):
             (layout.tls / f"{node}.{file}").rename(layout.disk(node) / f"node.{file}")
+
+
+def _make_people(layout: Layout) -> None:
+    shutil.copy(layout.tls / "ca.pem", layout.disk(CLIENT))
+    for role in Role:
+        _hamgr("tls", "issue", str(layout.tls), role, "--role", role)
+        for file in (f"{role}.pem", f"{role}.key"):
+            shutil.copy(layout.tls / file, layout.disk(CLIENT))
 
 
 def _write_secret(path: Path, text: str) -> None:

@@ -25,6 +25,7 @@ VIP_OF_B = "10.77.1.101"
 """The address of the second group (`Options.reserve`)."""
 RESPONDER_PORT = 7007
 ARBITER_PORT = 5410
+ADMIN_PORT = 5414
 ETCD_CLIENTS, ETCD_PEERS = 2379, 2380
 """Ports of etcd (`Options.arbiters`)."""
 SHARED_DISK = Path("/dev/shm/shared")
@@ -69,6 +70,8 @@ class Options:
     no cluster yet; `hamgr-arbiter enroll lab` there, and `hamgr join TOKEN` on the nodes.
     arbiters: 3 for as many hosts, each with a hamgr-arbiter and a member of one etcd.
     arbiter_disk: the arbiter is this disk, as TOML ('"@DISK@"', or a table by node), and no third host; "" for none.
+    admin: the nodes listen on `ADMIN_PORT`. The client's disk has ca.pem, and ROLE.pem and ROLE.key for each role; the
+    person is named as the role. The authority is in `Layout.tls`.
     """
 
     nodes: int = 2
@@ -106,6 +109,7 @@ class Options:
     enrolled: bool = False
     arbiters: int = 1
     arbiter_disk: str = ""
+    admin: bool = False
 
     def __post_init__(self) -> None:
         for link in self.links:

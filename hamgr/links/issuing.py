@@ -16,6 +16,9 @@ CLOCKS_DIFFER = timedelta(hours=1)
 BACKDATED = timedelta(hours=26)
 """A new certificate is valid from before now. A clock that was set in the wrong time zone is at most this far off."""
 
+ROLE_URI = "hamgr:role:"
+"""With the role behind it, this URI is an alternative name in a person's certificate."""
+
 Secret = ec.EllipticCurvePrivateKey
 
 
@@ -43,6 +46,16 @@ def certificate_for(
     builder = x509.CertificateBuilder().subject_name(name).issuer_name(issuer).public_key(public)
     builder = builder.not_valid_before(now - BACKDATED).not_valid_after(now + valid)
     return builder.serial_number(x509.random_serial_number())
+
+
+def roles_in(certificate: x509.Certificate) -> list[str]:
+    """None in a node's certificate."""
+    try:
+        names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        return []
+    uris = names.get_values_for_type(x509.UniformResourceIdentifier)
+    return [uri.removeprefix(ROLE_URI) for uri in uris if uri.startswith(ROLE_URI)]
 
 
 def usage(signs: bool) -> x509.KeyUsage:

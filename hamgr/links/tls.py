@@ -18,7 +18,7 @@ from cryptography.x509.oid import NameOID
 from hamgr.config.model import TlsConfig
 from hamgr.links.envelope import Keyring
 from hamgr.links.fallback_certificates import FallbackCertificates, is_fallback
-from hamgr.links.issuing import CLOCKS_DIFFER
+from hamgr.links.issuing import CLOCKS_DIFFER, roles_in
 from hamgr.machine.text import TextError, read_pem
 from hamgr.machine.words import clock_here
 
@@ -66,6 +66,8 @@ def read_certificates(config: TlsConfig, node: str, now: datetime, ended: bool =
         ) from error
     if _public(secret.public_key()) != _public(own.public_key()):
         raise TlsError(f"{config.key}: found the key of another certificate, allowed the one of {config.certificate}")
+    if roles_in(own):
+        raise TlsError(f"{config.certificate}: found a person's certificate, allowed one for this node, {node}")
     if node not in (names := names_of(own)):
         found = ", ".join(sorted(names)) or "no name"
         raise TlsError(f"{config.certificate}: found a certificate for {found}, allowed one for this node, {node}")
@@ -165,6 +167,8 @@ class Credentials:
     def speakers(self, names: Collection[str], certificate: bytes) -> frozenset[str]:
         """For whom a peer may speak that showed this certificate (PEM), which names these."""
         shown = x509.load_pem_x509_certificate(certificate)
+        if roles_in(shown):
+            return frozenset()
         if is_fallback(shown):
             names = [name for name in names if self._takes_fallback(name)]
             for name in names:

@@ -7,6 +7,50 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class DescribeRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class NodeEndpoints(_message.Message):
+    __slots__ = ("name", "endpoints")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    ENDPOINTS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    endpoints: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., endpoints: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class Description(_message.Message):
+    __slots__ = ("cluster", "node", "coordinator", "version", "caller", "role", "nodes")
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    COORDINATOR_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    CALLER_FIELD_NUMBER: _ClassVar[int]
+    ROLE_FIELD_NUMBER: _ClassVar[int]
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    cluster: str
+    node: str
+    coordinator: str
+    version: str
+    caller: str
+    role: str
+    nodes: _containers.RepeatedCompositeFieldContainer[NodeEndpoints]
+    def __init__(self, cluster: _Optional[str] = ..., node: _Optional[str] = ..., coordinator: _Optional[str] = ..., version: _Optional[str] = ..., caller: _Optional[str] = ..., role: _Optional[str] = ..., nodes: _Optional[_Iterable[_Union[NodeEndpoints, _Mapping]]] = ...) -> None: ...
+
+class ConfigRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ConfigText(_message.Message):
+    __slots__ = ("text", "digest", "path")
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    DIGEST_FIELD_NUMBER: _ClassVar[int]
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    text: bytes
+    digest: str
+    path: str
+    def __init__(self, text: _Optional[bytes] = ..., digest: _Optional[str] = ..., path: _Optional[str] = ...) -> None: ...
+
 class StatusRequest(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
@@ -50,7 +94,7 @@ class NodeStatus(_message.Message):
     def __init__(self, name: _Optional[str] = ..., state: _Optional[str] = ..., incarnation: _Optional[int] = ..., standby: _Optional[bool] = ..., links: _Optional[_Iterable[_Union[LinkStatus, _Mapping]]] = ..., unfit: _Optional[str] = ..., health: _Optional[int] = ..., config: _Optional[str] = ..., votes: _Optional[int] = ..., unready: _Optional[_Iterable[str]] = ..., maintenance: _Optional[bool] = ...) -> None: ...
 
 class GroupStatus(_message.Message):
-    __slots__ = ("name", "owner", "state", "target", "waits", "states", "home", "disabled", "maintenance", "why", "failures", "held")
+    __slots__ = ("name", "owner", "state", "target", "waits", "states", "home", "disabled", "maintenance", "why", "failures", "held", "addresses")
     class StatesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -70,6 +114,7 @@ class GroupStatus(_message.Message):
     WHY_FIELD_NUMBER: _ClassVar[int]
     FAILURES_FIELD_NUMBER: _ClassVar[int]
     HELD_FIELD_NUMBER: _ClassVar[int]
+    ADDRESSES_FIELD_NUMBER: _ClassVar[int]
     name: str
     owner: str
     state: str
@@ -82,7 +127,8 @@ class GroupStatus(_message.Message):
     why: _containers.RepeatedScalarFieldContainer[str]
     failures: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.Failure]
     held: str
-    def __init__(self, name: _Optional[str] = ..., owner: _Optional[str] = ..., state: _Optional[str] = ..., target: _Optional[str] = ..., waits: _Optional[_Iterable[str]] = ..., states: _Optional[_Mapping[str, str]] = ..., home: _Optional[str] = ..., disabled: _Optional[bool] = ..., maintenance: _Optional[bool] = ..., why: _Optional[_Iterable[str]] = ..., failures: _Optional[_Iterable[_Union[_cluster_pb2.Failure, _Mapping]]] = ..., held: _Optional[str] = ...) -> None: ...
+    addresses: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., owner: _Optional[str] = ..., state: _Optional[str] = ..., target: _Optional[str] = ..., waits: _Optional[_Iterable[str]] = ..., states: _Optional[_Mapping[str, str]] = ..., home: _Optional[str] = ..., disabled: _Optional[bool] = ..., maintenance: _Optional[bool] = ..., why: _Optional[_Iterable[str]] = ..., failures: _Optional[_Iterable[_Union[_cluster_pb2.Failure, _Mapping]]] = ..., held: _Optional[str] = ..., addresses: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ChangeoverRequest(_message.Message):
     __slots__ = ("commit",)

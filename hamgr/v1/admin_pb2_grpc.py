@@ -34,6 +34,16 @@ class AdminStub:
         Args:
             channel: A grpc.Channel.
         """
+        self.Describe = channel.unary_unary(
+                '/hamgr.v1.Admin/Describe',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.DescribeRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.Description.FromString,
+                _registered_method=True)
+        self.GetConfig = channel.unary_unary(
+                '/hamgr.v1.Admin/GetConfig',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.ConfigRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.ConfigText.FromString,
+                _registered_method=True)
         self.GetStatus = channel.unary_unary(
                 '/hamgr.v1.Admin/GetStatus',
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.StatusRequest.SerializeToString,
@@ -178,6 +188,18 @@ class AdminStub:
 
 class AdminServicer:
     """Missing associated documentation comment in .proto file."""
+
+    def Describe(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetConfig(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
 
     def GetStatus(self, request, context):
         """Missing associated documentation comment in .proto file."""
@@ -350,6 +372,16 @@ class AdminServicer:
 
 def add_AdminServicer_to_server(servicer, server):
     rpc_method_handlers = {
+            'Describe': grpc.unary_unary_rpc_method_handler(
+                    servicer.Describe,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.DescribeRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.Description.SerializeToString,
+            ),
+            'GetConfig': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetConfig,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.ConfigRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.ConfigText.SerializeToString,
+            ),
             'GetStatus': grpc.unary_unary_rpc_method_handler(
                     servicer.GetStatus,
                     request_deserializer=hamgr_dot_v1_dot_admin__pb2.StatusRequest.FromString,
@@ -500,6 +532,60 @@ def add_AdminServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class Admin:
     """Missing associated documentation comment in .proto file."""
+
+    @staticmethod
+    def Describe(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/Describe',
+            hamgr_dot_v1_dot_admin__pb2.DescribeRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.Description.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetConfig(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/GetConfig',
+            hamgr_dot_v1_dot_admin__pb2.ConfigRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.ConfigText.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
 
     @staticmethod
     def GetStatus(request,

@@ -170,6 +170,8 @@ def without_node(text: str, node: str) -> str:
         group["nodes"].remove(node)
     _take_off_links(root, node)
     _take_off_resources(root, node)
+    if isinstance(listen := root.get("admin", {}).get("listen"), MutableMapping):
+        listen.pop(node, None)
     for name in [name for name, device in root.get("fence", {}).items() if device.get("node") == node]:
         del root["fence"][name]
         leave_sites(root, "devices", name)

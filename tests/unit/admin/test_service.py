@@ -111,8 +111,13 @@ class NoChangeover:
         return ""
 
 
+class NoAddresses:
+    def with_addresses(self, status: pb.ClusterStatus) -> pb.ClusterStatus:
+        return status
+
+
 HANDLERS = Handlers(
-    Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover()
+    Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover(), NoAddresses()
 )
 
 

@@ -25,6 +25,7 @@ ROWS = {
 EVERY_TABLE = """
 cluster = { name = "office", key_file = "/k" }
 timing = {}
+admin.listen = "0.0.0.0"
 tls = { ca = "/c", certificate = "/c", key = "/k" }
 node.A = { address = { UDP = "10.0.0.1", GRPC = "10.0.0.1" }, watchdog = "/w", watchdog_timeout = 9 }
 node.B = { address = { UDP = "10.0.0.2", GRPC = "10.0.0.2" } }
