@@ -39,8 +39,8 @@ def _explain(args: argparse.Namespace) -> int:
 
 
 def _accept(args: argparse.Namespace) -> int:
-    from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
+    from hamgr.client.values import status_from_proto
     from hamgr.v1 import admin_pb2 as pb
 
     with admin(socket_path(args)) as stub:

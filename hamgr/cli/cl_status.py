@@ -116,9 +116,9 @@ def _parser() -> _Parser:
 
 def _ask(quiet: bool) -> Cluster | None:
     """What the daemon here says; None, and why on standard error, when it does not run."""
-    from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
     from hamgr.cli.invocation import socket_path
+    from hamgr.client.values import status_from_proto
     from hamgr.v1 import admin_pb2 as pb
 
     try:

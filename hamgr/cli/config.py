@@ -130,7 +130,7 @@ def _everywhere(status: Status, digest: str) -> bool:
 
 
 def _status(path: Path) -> Status:
-    from hamgr.admin.convert import status_from_proto
+    from hamgr.client.values import status_from_proto
 
     with admin(path) as stub:
         return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))

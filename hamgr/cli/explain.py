@@ -10,9 +10,9 @@ from hamgr.cli.invocation import DONE, FAILED, socket_path
 
 
 def explain(args: argparse.Namespace) -> int:
-    from hamgr.admin.convert import group_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, admin
-    from hamgr.cli.render import explained
+    from hamgr.client.values import group_from_proto
+    from hamgr.client.words import explained
     from hamgr.v1 import admin_pb2 as pb
 
     with admin(socket_path(args)) as stub:

@@ -94,8 +94,8 @@ class _Daemon:
         return _why_not(status, self._group)
 
     def _status(self) -> Status:
-        from hamgr.admin.convert import status_from_proto
         from hamgr.cli.client import STATUS_TIMEOUT, admin
+        from hamgr.client.values import status_from_proto
         from hamgr.v1 import admin_pb2 as pb
 
         with admin(self._socket) as stub:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import sys
+from dataclasses import asdict
 
 from hamgr.cli.invocation import DONE, FAILED, socket_path
 from hamgr.machine import terminal
@@ -14,9 +15,9 @@ NO_ANSWER = 2
 
 
 def status(args: argparse.Namespace) -> int:
-    from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
-    from hamgr.cli.render import is_well, render
+    from hamgr.client.values import status_from_proto
+    from hamgr.client.words import is_well, render
     from hamgr.v1 import admin_pb2 as pb
 
     try:
@@ -29,8 +30,6 @@ def status(args: argparse.Namespace) -> int:
         print(f"no answer: {error}", file=sys.stderr if args.json else sys.stdout)
         return NO_ANSWER
     if args.json:
-        from dataclasses import asdict
-
         print(json.dumps(asdict(found), default=lambda state: state.value))
     elif args.check:
         print(render(found).partition("\n")[0])
@@ -41,22 +40,15 @@ def status(args: argparse.Namespace) -> int:
 
 
 def watch(args: argparse.Namespace) -> int:
-    from hamgr.admin.convert import event_from_proto
     from hamgr.cli.client import admin
-    from hamgr.cli.render import event_line
+    from hamgr.client.values import event_from_proto
+    from hamgr.client.words import event_line
     from hamgr.v1 import admin_pb2 as pb
 
     with admin(socket_path(args)) as stub:
         for proto in stub.Watch(pb.WatchRequest(past=args.past, follow=not args.no_follow)):
             event = event_from_proto(proto)
-            said = event.announce
-            if args.json:
-                shown: dict[str, object] = {"number": event.number, "time": event.time, "monotonic": event.monotonic}
-                shown |= {"reporter": event.reporter, "kind": said.kind.value, "node": said.node}
-                shown |= {"group": said.group, "link": said.link, "text": said.text, "facts": said.facts}
-                print(json.dumps(shown), flush=True)
-            else:
-                print(event_line(event.time, event.reporter, said), flush=True)
+            print(json.dumps(asdict(event)) if args.json else event_line(event), flush=True)
             if terminal.reader_is_gone():
                 break
     return DONE

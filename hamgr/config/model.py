@@ -9,13 +9,14 @@ import enum
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from hamgr.config import default_paths
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.effects import Kind
 
-DEFAULT_CONFIG = Path("/etc/hamgr/hamgr.toml")
+DEFAULT_CONFIG = default_paths.DEFAULT_CONFIG
 DEFAULT_HA_DIR = Path("/etc/ha.d")
 DEFAULT_STATE_DIR = Path("/var/lib/hamgr")
-DEFAULT_ADMIN_SOCKET = Path("/run/hamgr/admin.sock")
+DEFAULT_ADMIN_SOCKET = default_paths.DEFAULT_ADMIN_SOCKET
 DEFAULT_LINK_PORT = 694
 DEFAULT_ARBITER_PORT = 5410
 DEFAULT_ARBITER_TLS_PORT = 5412

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from hamgr.cli.render import render
+from hamgr.client.words import render
 from hamgr.core.cluster import Algorithm, ClusterSpec, GroupSpec, NodeSpec, QuorumLoss
 from hamgr.core.effects import Kind
 from hamgr.core.status import Status

@@ -94,8 +94,8 @@ def hindrance(config: Config, status: Status, node: str) -> str:
 
 
 def _status(socket: Path) -> Status:
-    from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, admin
+    from hamgr.client.values import status_from_proto
     from hamgr.v1 import admin_pb2 as pb
 
     with admin(socket) as stub:

@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from hamgr.admin.convert import event_from_proto, status_from_proto
 from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
 from hamgr.cli.invocation import DONE, FAILED, USAGE
+from hamgr.client import Event
+from hamgr.client.values import event_from_proto, status_from_proto
 from hamgr.config.table import either
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Kind
@@ -29,7 +30,6 @@ from hamgr.machine.words import in_state
 from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
-    from hamgr.admin.events import LoggedEvent
     from hamgr.config.model import Config
 
 LOOK_EVERY = 0.02
@@ -71,13 +71,12 @@ class Story:
             if owner:
                 self._owners[group.name] = owner
 
-    def heard(self, event: LoggedEvent, after: float) -> Row:
-        said = event.announce
-        if said.kind is Kind.FENCE_CONFIRMED and said.node == self.node:
+    def heard(self, event: Event, after: float) -> Row:
+        if event.kind == Kind.FENCE_CONFIRMED.value and event.node == self.node:
             self.fenced = True
-        if said.kind is Kind.GROUP_STARTING and self._owner_before(said.group) == self.node and not self.fenced:
-            self._wrong(f"group {said.group} of {self.node} was started before {self.node} was confirmed off")
-        return self._told(Row(after, event.reporter, said.kind.value, said.text))
+        if event.kind == Kind.GROUP_STARTING.value and self._owner_before(event.group) == self.node and not self.fenced:
+            self._wrong(f"group {event.group} of {self.node} was started before {self.node} was confirmed off")
+        return self._told(Row(after, event.reporter, event.kind, event.text))
 
     def recovered(self, status: Status) -> bool:
         """Does everything run again that ran before, and not on the node that was shot (in that life)?"""
@@ -188,7 +187,7 @@ async def _switch_off(config: Config, node: str, own: str) -> tuple[bool, str]:
 
 def _shoot_and_watch(args: argparse.Namespace, stub: Any, story: Story, began: float, order: Order) -> str:
     """ "" when the cluster has recovered, else why not."""
-    events: queue.Queue[LoggedEvent] = queue.Queue()
+    events: queue.Queue[Event] = queue.Queue()
     answers: queue.Queue[tuple[bool, str]] = queue.Queue()
     stream = stub.Watch(pb.WatchRequest(past=0, follow=True))
     stream.initial_metadata()  # from now on nothing is missed
@@ -227,7 +226,7 @@ def _gone(status: Status, story: Story) -> bool:
     return now.state not in ("online", "suspect") or now.incarnation != before.incarnation
 
 
-def _follow(stream: Any, events: queue.Queue[LoggedEvent]) -> None:
+def _follow(stream: Any, events: queue.Queue[Event]) -> None:
     try:
         for event in stream:
             events.put(event_from_proto(event))

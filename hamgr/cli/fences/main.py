@@ -148,8 +148,8 @@ def _from_everywhere(config: Config, socket: Path) -> tuple[list[Trial], list[st
 
 def _status(socket: Path) -> Status | None:
     """What hamgrd says; None when there is none."""
-    from hamgr.admin.convert import status_from_proto
     from hamgr.cli.client import STATUS_TIMEOUT, NotRunning, admin
+    from hamgr.client.values import status_from_proto
     from hamgr.v1 import admin_pb2 as pb
 
     try:

@@ -8,15 +8,15 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from hamgr.admin.convert import status_from_proto
 from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
-from hamgr.cli.render import is_well, render
 from hamgr.cli.setup import services
 from hamgr.cli.setup.checks import check_machine
 from hamgr.cli.setup.dialogue import Dialogue, say
 from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.invitation import POLL
 from hamgr.cli.setup.progress import Progress
+from hamgr.client.values import status_from_proto
+from hamgr.client.words import is_well, render
 from hamgr.config.model import DEFAULT_ADMIN_SOCKET, DEFAULT_STATE_DIR, Config
 from hamgr.core.durable import Durable
 from hamgr.core.status import Status

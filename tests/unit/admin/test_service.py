@@ -14,7 +14,6 @@ from pathlib import Path
 import grpc
 import pytest
 
-from hamgr.admin.convert import event_from_proto, status_from_proto
 from hamgr.admin.drbd import Answer
 from hamgr.admin.drbd import Verdict as DrbdVerdict
 from hamgr.admin.events import KEPT, EventLog
@@ -22,6 +21,7 @@ from hamgr.admin.fences import Tried
 from hamgr.admin.push import Staged, Verdict
 from hamgr.admin.service import CLIENTS, AdminServer, Handlers
 from hamgr.admin.socket_file import AdminError
+from hamgr.client.values import event_from_proto, status_from_proto
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Announce, Kind
 from hamgr.core.events import Verb
@@ -190,7 +190,7 @@ async def test_a_watcher_gets_past_and_new_events_in_order(served) -> None:
     first = event_from_proto(await asyncio.wait_for(call.read(), 30))
     host.events.append(Announce(Kind.VIEW, "two", facts={"epoch": "1"}), 2.5, 2.0)
     second = event_from_proto(await asyncio.wait_for(call.read(), 30))
-    assert (first.number, first.announce.text, second.number, second.announce.facts) == (1, "one", 2, {"epoch": "1"})
+    assert (first.number, first.text, second.number, second.facts) == (1, "one", 2, {"epoch": "1"})
     call.cancel()
 
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import grpc
 
-from hamgr.admin.convert import status_from_proto, status_to_proto
-from hamgr.cli.render import event_line, explained, render
+from hamgr.admin.convert import status_to_proto
+from hamgr.client.values import Event, status_from_proto
+from hamgr.client.words import event_line, explained, render
 from hamgr.core.cluster import GroupState
 from hamgr.core.cluster_state import Failure
-from hamgr.core.effects import Announce, Kind
 from hamgr.core.status import ArbiterStatus, FenceStatus, GroupStatus, GuardStatus, NodeStatus, Status
 
 HAMGR = str(Path(sys.executable).parent / "hamgr")
@@ -147,7 +147,7 @@ def test_a_failed_fence_leads_to_the_whole_command() -> None:
 
 
 def test_an_event_line_names_reporter_kind_and_text() -> None:
-    line = event_line(0.123, "b", Announce(Kind.FENCE_CONFIRMED, "a is off"))
+    line = event_line(Event(1, 0.123, 0.0, "b", "fence-confirmed", "a", "", "", "a is off", {}))
     assert line.endswith(".123 b  fence-confirmed  a is off")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hamgr.cli.quorum import _lines, check_list, lost_nodes
-from hamgr.cli.render import render
+from hamgr.client.words import render
 from hamgr.core.cluster import GroupState
 from hamgr.core.status import ArbiterStatus, GroupStatus, NodeStatus, Status
 

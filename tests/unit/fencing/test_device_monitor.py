@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.cli.render import render
+from hamgr.client.words import render
 from hamgr.config.model import FenceDeviceConfig
 from hamgr.config.problems import ConfigError
 from hamgr.config.toml import load

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from hamgr.cli.render import is_well
+from hamgr.client.words import is_well
 from hamgr.config.toml import load
 from hamgr.core.effects import Kind
 from hamgr.core.messages import FenceNews, Packet

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 
+from hamgr.client.values import Event
 from hamgr.core.cluster import GroupState
-from hamgr.core.effects import Announce
 from hamgr.core.status import GroupStatus, GuardStatus, LinkStatus, NodeStatus, Status, runs_another
 from hamgr.machine.terminal import printable
 from hamgr.machine.words import counted, different_keys, first_few, in_state, local_time
@@ -20,10 +20,9 @@ MOST_NAMED = 5
 
 def render(status: Status, colour: bool = False) -> str:
     """The whole status. The first line says whether all is well, or what is wrong."""
-    wrong = list(_wrong(status))
-    first = f"{status.cluster}: {'all is well' if not wrong else '; '.join(wrong)}"
+    first = first_line(status)
     lines = [first, ""]
-    colours = {first: _RED if wrong else _GREEN}
+    colours = {first: _GREEN if is_well(status) else _RED}
     coordinator = status.coordinator or "nobody"
     quorum = "has quorum" if status.quorate else "NO QUORUM"
     if status.override:
@@ -47,8 +46,7 @@ def render(status: Status, colour: bool = False) -> str:
     if status.guard is not None:
         lines.append(f"  guard of {status.node}  {_guard(status.guard)}")
     lines += _troubles(status)
-    waits = [*status.waits, *(f"{group.name}: {wait}" for group in status.groups for wait in group.waits)]
-    for title, texts in (("waiting", waits), ("warnings", status.warnings), ("what you can do", _advice(status))):
+    for title, texts in (("waiting", waits(status)), ("warnings", status.warnings), ("what you can do", advice(status))):
         if texts:
             colours[title] = _YELLOW
             lines += ["", title, *(f"  {text}" for text in dict.fromkeys(texts))]
@@ -78,16 +76,27 @@ def _troubles(status: Status) -> list[str]:
     return lines
 
 
+def first_line(status: Status) -> str:
+    """The cluster's name, then "all is well" or everything that is wrong."""
+    return f"{status.cluster}: {'; '.join(_wrong(status)) or 'all is well'}"
+
+
+def waits(status: Status) -> list[str]:
+    """What the cluster and its groups wait for, in sentences."""
+    found = [*status.waits, *(f"{group.name}: {wait}" for group in status.groups for wait in group.waits)]
+    return list(dict.fromkeys(found))
+
+
 def is_well(status: Status) -> bool:
     """Nothing is wrong: nobody needs to do anything."""
     return not any(_wrong(status))
 
 
-def event_line(when: float, reporter: str, announce: Announce) -> str:
+def event_line(event: Event) -> str:
     """One line of `hamgr watch`: 15:04:05.123 b  fence-confirmed  a is off (fence bmc-a, 21 ms)."""
-    milliseconds = int(when * 1000)
+    milliseconds = int(event.time * 1000)
     clock = time.strftime("%H:%M:%S", time.localtime(milliseconds // 1000))
-    return f"{clock}.{milliseconds % 1000:03d} {reporter}  {announce.kind.value}  {announce.text}"
+    return f"{clock}.{milliseconds % 1000:03d} {event.reporter}  {event.kind}  {event.text}"
 
 
 def _wrong(status: Status) -> Iterator[str]:
@@ -156,7 +165,7 @@ def _wrong_with_fencing(status: Status) -> Iterator[str]:
             yield f"fence device {device.name} of {device.node} does not work from {status.node}"
 
 
-def _advice(status: Status) -> list[str]:
+def advice(status: Status) -> list[str]:
     """Commands, whole, that can help with what is wrong."""
     advice = _fencing_advice(status)
     for group in status.groups:
