@@ -6,15 +6,14 @@ import argparse
 import json
 import sys
 
-from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-from hamgr.cli.invocation import DONE, FAILED, socket_path
+from hamgr.cli.invocation import DONE, FAILED, client_for
 from hamgr.v1 import admin_pb2 as pb
 
 
 def alert(args: argparse.Namespace) -> int:
-    with admin(socket_path(args)) as stub:
-        request = pb.TestAlertsRequest(alert=args.name, operator=operator())
-        results = stub.TestAlerts(request, timeout=ANSWER_TIMEOUT).results
+    with client_for(args) as client:
+        node = client.describe().node if args.remote else ""
+        results = client.pinned(node).change("TestAlerts", pb.TestAlertsRequest(alert=args.name)).results
     if args.json:
         shown = [
             {"alert": one.alert, "way": one.way, "done": one.done, "text": one.text, "seconds": one.seconds}
@@ -28,5 +27,5 @@ def alert(args: argparse.Namespace) -> int:
     for one in results:
         if not args.json:
             how = "sent" if one.done else f"NOT SENT: {one.text}"
-            print(f"{one.alert}  {one.way}  {how} ({one.seconds * 1000:.0f} ms)")
+            print(f"{one.alert}  {one.way}  {how} ({one.seconds * 1000:.0f} ms){node and f', from {node}'}")
     return DONE if all(one.done for one in results) else FAILED

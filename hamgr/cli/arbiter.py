@@ -7,8 +7,17 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load, socket_path, tell_answer
+from hamgr.cli.invocation import (
+    DONE,
+    FAILED,
+    USAGE,
+    client_for,
+    config_path,
+    load,
+    tell_outcome,
+)
 from hamgr.machine import typed_name
+from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
     from hamgr.core.status import Status
@@ -39,12 +48,8 @@ def _explain(args: argparse.Namespace) -> int:
 
 
 def _accept(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
-    from hamgr.client.values import status_from_proto
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        status = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    with client_for(args) as client:
+        status = client.status()
         store = status.arbiter.store
         if not status.arbiter.connected or not store:
             why = status.arbiter.detail or "it does not say who it is"
@@ -55,9 +60,8 @@ def _accept(args: argparse.Namespace) -> int:
             return DONE
         if not args.yes and not _confirmed(status):
             return USAGE if not sys.stdin.isatty() else FAILED
-        request = pb.AcceptArbiterRequest(store=store, operator=operator())
-        answer = stub.AcceptArbiter(request, timeout=ANSWER_TIMEOUT)
-    return tell_answer(args, answer, "arbiter accept")
+        request = pb.AcceptArbiterRequest(store=store)
+        return tell_outcome(args, lambda: client.request("AcceptArbiter", request), "arbiter accept")
 
 
 def _confirmed(status: Status) -> bool:

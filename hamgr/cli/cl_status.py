@@ -15,7 +15,9 @@ from pathlib import Path
 from typing import NoReturn
 
 from hamgr import __version__
+from hamgr.cli.invocation import load
 from hamgr.cli.linuxha_scripts.script import configuration
+from hamgr.client import Client, ClientError
 from hamgr.core.cluster import GroupState
 from hamgr.core.status import NodeStatus, Status
 from hamgr.machine import arguments
@@ -116,16 +118,11 @@ def _parser() -> _Parser:
 
 def _ask(quiet: bool) -> Cluster | None:
     """What the daemon here says; None, and why on standard error, when it does not run."""
-    from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
-    from hamgr.cli.invocation import socket_path
-    from hamgr.client.values import status_from_proto
-    from hamgr.v1 import admin_pb2 as pb
-
     try:
-        with admin(socket_path(argparse.Namespace(socket=None, config=None))) as stub:
-            status = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
-            report = stub.GetLinks(pb.LinksRequest(), timeout=STATUS_TIMEOUT)
-    except NotAnswering as error:
+        with Client() as client:
+            status = client.status()
+            report = client.links()
+    except ClientError as error:
         if not quiet:
             print(f"cl_status: {error}", file=sys.stderr)
         return None
@@ -257,7 +254,6 @@ def _parameter(cluster: Cluster, args: argparse.Namespace) -> int:
 
 def parameter(path: Path, name: str) -> str | None:
     """A word of ha.cf as it is written there, else what the configuration comes to; None for what is not set."""
-    from hamgr.cli.invocation import load
     from hamgr.config.durations import show
 
     if name == "hbversion":

@@ -11,10 +11,21 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
-from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, socket_path, tell_answer
+from hamgr.cli.changed_lines import changed_lines
+from hamgr.cli.invocation import (
+    DONE,
+    FAILED,
+    USAGE,
+    WrongUsage,
+    client_for,
+    config_path,
+    tell_outcome,
+    tell_refusal,
+)
+from hamgr.client import Client, NotAnswering, OutcomeUnknown, Refused
 from hamgr.config import toml_text
 from hamgr.config.problems import ConfigError
+from hamgr.machine.files import create_file
 from hamgr.machine.text import read_bytes
 from hamgr.machine.words import GONE
 from hamgr.v1 import admin_pb2 as pb
@@ -34,7 +45,11 @@ def config(args: argparse.Namespace) -> int:
     if args.verb == "withdraw":
         return _withdraw(args)
     if args.verb == "undo":
-        return _undo(args)
+        return _undo_remotely(args) if args.remote else _undo(args)
+    if args.file is None and (args.remote or args.verb == "pull"):
+        raise WrongUsage(f"name the file: config {args.verb} FILE")
+    if args.verb == "pull":
+        return _pull(args)
     file: Path = args.file or config_path(args)
     try:
         text = read_bytes(file, toml_text.MOST_BYTES)
@@ -46,68 +61,98 @@ def config(args: argparse.Namespace) -> int:
 
 def _undo(args: argparse.Namespace) -> int:
     """Push the configuration that ran before. It passes the same checks as any other."""
-    from hamgr.cli.changed_lines import changed_lines
     from hamgr.config.change.switch_config import previous_of
 
     file: Path = args.file or config_path(args)
     previous = previous_of(file)
     if not previous.exists():
-        return tell_answer(args, pb.Answer(text=f"there is no push to undo: {previous} does not exist"), "config undo")
+        return tell_refusal(args, f"there is no push to undo: {previous} does not exist", "config undo")
     now, before = (read_bytes(one, toml_text.MOST_BYTES) for one in (file, previous))
     if not is_running(args, now):
         text = f"{file} has changes that were not pushed. To go back anyway, run: hamgr config push {previous}"
-        return tell_answer(args, pb.Answer(text=text), "config undo")
+        return tell_refusal(args, text, "config undo")
+    return _go_back(args, file, now, before)
+
+
+def _undo_remotely(args: argparse.Namespace) -> int:
+    if args.file:
+        raise WrongUsage("with --cluster, `undo` takes no file")
+    found = running(args)
+    if not found.previous:
+        return tell_refusal(args, "there is no push to undo: the node has no previous file", "config undo")
+    return _go_back(args, Path(found.path), found.text, found.previous)
+
+
+def _go_back(args: argparse.Namespace, file: Path, now: bytes, before: bytes) -> int:
     if not args.json:
         with contextlib.suppress(ValueError, ConfigError):  # the push says what is wrong with the text
-            print(changed_lines(toml_text.text_of(now, file), toml_text.text_of(before, previous), str(file)))
+            print(changed_lines(toml_text.text_of(now, file), toml_text.text_of(before, file), str(file)))
     return push(args, before)
+
+
+def running(args: argparse.Namespace) -> pb.ConfigText:
+    with client_for(args) as client:
+        found: pb.ConfigText = client.read("GetConfig", pb.ConfigRequest())
+    if not found.text:
+        raise Refused("this cluster runs from Heartbeat's files: edit them on the nodes")
+    return found
+
+
+def _pull(args: argparse.Namespace) -> int:
+    """The text may hold passwords, so it goes into a private file and not to the screen."""
+    if args.check:
+        raise WrongUsage("`pull` takes no --check")
+
+    def pull() -> str:
+        found = running(args)
+        create_file(args.file, found.text)
+        return f"{args.file} has the running configuration ({found.digest})"
+
+    return tell_outcome(args, pull, "config pull")
 
 
 def is_running(args: argparse.Namespace, text: bytes) -> bool:
     """Whether this node's hamgrd runs exactly this text."""
     from hamgr.config.toml import digest
 
-    status = _status(socket_path(args))
+    with client_for(args) as client:
+        status = client.status()
     return any(node.name == status.node and node.config == digest(text) for node in status.nodes)
 
 
 def _withdraw(args: argparse.Namespace) -> int:
-    with admin(socket_path(args)) as stub:
-        answer = stub.WithdrawConfig(pb.WithdrawConfigRequest(operator=operator()), timeout=ANSWER_TIMEOUT)
-    return tell_answer(args, answer, "config withdraw")
+    with client_for(args) as client:
+        request = pb.WithdrawConfigRequest()
+        return tell_outcome(args, lambda: client.request("WithdrawConfig", request), "config withdraw")
 
 
-def push(args: argparse.Namespace, text: bytes) -> int:
-    """Have it checked on all nodes, then switched to; said on the way."""
-    path = socket_path(args)
-    with admin(path) as stub:
-        request = pb.StageConfigRequest(text=text, check_only=args.check, operator=operator())
-        staged = stub.StageConfig(request, timeout=STAGE_TIMEOUT)
-    good = bool(staged.digest) and not any(verdict.problems for verdict in staged.verdicts)
-    if not args.json:
-        _show(staged.verdicts)
-    if not good or args.check:
-        text_of_it = "every node would take it" if good else "nothing is changed"
-        return _end(args, good, text_of_it, staged)
-    done, said = _switch(path, staged.digest)
-    return _end(args, done, said, staged)
+def push(args: argparse.Namespace, text: bytes, leaving: str = "") -> int:
+    """Have it checked on all nodes, then switched to; said on the way. leaving: a node that the text removes."""
+    with client_for(args) as cluster:
+        node = cluster.apart_from(leaving)  # only the node that staged the text can switch to it
+        try:
+            staged = node.change("StageConfig", pb.StageConfigRequest(text=text, check_only=args.check), STAGE_TIMEOUT)
+        except OutcomeUnknown:
+            raise NotAnswering("hamgrd stopped answering during the check; nothing is changed") from None
+        good = bool(staged.digest) and not any(verdict.problems for verdict in staged.verdicts)
+        if not args.json:
+            _show(staged.verdicts)
+        if not good or args.check:
+            return _end(args, good, "every node would take it" if good else "nothing is changed", staged)
+        return _end(args, *_switch(cluster, node, staged.digest), staged)
 
 
-def _switch(path: Path, digest: str) -> tuple[bool, str]:
-    """Ask for it, and wait: the daemon that was asked starts anew itself, so the answer is what its status says."""
-    answered, said = False, ""
+def _switch(cluster: Client, node: Client, digest: str) -> tuple[bool, str]:
+    """Ask for it, and wait: the daemon that was asked starts anew itself, so the answer is what the status says."""
     try:
-        with admin(path) as stub:
-            request = pb.SwitchConfigRequest(digest=digest, operator=operator())
-            answer = stub.SwitchConfig(request, timeout=SWITCH_TIMEOUT)
-            answered, said = answer.done, answer.text
-    except NotAnswering as error:
-        said = str(error)
+        answered, said = True, node.request("SwitchConfig", pb.SwitchConfigRequest(digest=digest), SWITCH_TIMEOUT)
+    except (Refused, NotAnswering, OutcomeUnknown) as error:
+        answered, said = False, str(error)
     until = time.monotonic() + SWITCH_TIMEOUT
     status: Status | None = None
     while time.monotonic() < until:
         try:
-            status = _status(path)
+            status = cluster.status()
         except NotAnswering:
             time.sleep(POLL)
             continue
@@ -127,13 +172,6 @@ def _everywhere(status: Status, digest: str) -> bool:
         and status.coordinator != ""
         and all(node.config == digest for node in status.nodes if node.state not in (*GONE, "unseen"))
     )
-
-
-def _status(path: Path) -> Status:
-    from hamgr.client.values import status_from_proto
-
-    with admin(path) as stub:
-        return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
 
 
 def _show(verdicts: Iterable[pb.ConfigVerdictOfNode]) -> None:

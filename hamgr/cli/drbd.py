@@ -90,8 +90,8 @@ def peer_of(environment: Mapping[str, str]) -> str:
 
 def _ask(args: argparse.Namespace, resource: str, peer: str) -> tuple[Answer, str]:
     """What hamgrd knows of the peer."""
-    from hamgr.cli.client import NotAnswering, admin
     from hamgr.cli.invocation import socket_path
+    from hamgr.client import Client, ClientError
     from hamgr.config.problems import ConfigError
     from hamgr.v1 import admin_pb2 as pb
 
@@ -99,10 +99,10 @@ def _ask(args: argparse.Namespace, resource: str, peer: str) -> tuple[Answer, st
     while True:
         left = max(0.0, until - time.monotonic())
         try:
-            with admin(socket_path(args)) as stub:
+            with Client(socket=socket_path(args)) as client:
                 request = pb.FenceDrbdPeerRequest(resource=resource, peer=peer, patience=left)
-                said = stub.FenceDrbdPeer(request, timeout=left + MARGIN)
-        except (NotAnswering, ConfigError) as error:
+                said = client.change("FenceDrbdPeer", request, left + MARGIN)
+        except (ClientError, ConfigError) as error:
             if isinstance(error, ConfigError) or left <= RETRY:
                 return Answer.UNKNOWN, f"{resource}, peer {peer}: {error}"
             time.sleep(RETRY)

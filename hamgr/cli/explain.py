@@ -6,21 +6,14 @@ import argparse
 import json
 import sys
 
-from hamgr.cli.invocation import DONE, FAILED, socket_path
+from hamgr.cli.invocation import DONE, FAILED, client_for
+from hamgr.client.words import explained
 
 
 def explain(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import STATUS_TIMEOUT, admin
-    from hamgr.client.values import group_from_proto
-    from hamgr.client.words import explained
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        reply = stub.Explain(pb.ExplainRequest(group=args.group), timeout=STATUS_TIMEOUT)
-    if not reply.HasField("group"):
-        print(f"hamgr explain: {reply.problem}", file=sys.stderr)
-        return FAILED
-    group = group_from_proto(reply.group)
+    with client_for(args) as client:
+        reply = client.explain(args.group)
+    group = reply.group
     if args.json:
         facts = {"group": group.name, "target": group.target, "why": group.why, "waits": group.waits}
         print(json.dumps({**facts, "arbiter": reply.arbiter, "by": reply.by, "problem": reply.problem}))

@@ -4,26 +4,20 @@ from __future__ import annotations
 
 import argparse
 import json
-from dataclasses import asdict
-from typing import TYPE_CHECKING
 
-from hamgr.cli.invocation import DONE, socket_path
+from hamgr.cli.invocation import DONE, client_for
+from hamgr.cli.proto_json import plain
 from hamgr.machine.words import counted, local_time
-
-if TYPE_CHECKING:
-    from hamgr.core.messages import PastFence
+from hamgr.v1 import admin_pb2 as pb
+from hamgr.v1.cluster_pb2 import PastFence
 
 
 def history(args: argparse.Namespace, node: str) -> int:
-    from hamgr.cli.client import STATUS_TIMEOUT, admin
-    from hamgr.links.convert import past_fence_in
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        found = stub.GetFenceHistory(pb.FenceHistoryRequest(node=node), timeout=STATUS_TIMEOUT)
-    fences = [past_fence_in(fence) for fence in found.fences]
+    with client_for(args) as client:
+        found = client.read("GetFenceHistory", pb.FenceHistoryRequest(node=node))
+    fences = found.fences
     if args.json:
-        print(json.dumps({"fences": [asdict(fence) for fence in fences]}))
+        print(json.dumps({"fences": list(map(plain, fences))}))
         return DONE
     for fence in fences:
         print(told(fence))

@@ -6,20 +6,32 @@ import argparse
 import json
 import os
 import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from hamgr.config.default_paths import DEFAULT_ADMIN_SOCKET, DEFAULT_CONFIG
+
 if TYPE_CHECKING:
+    from hamgr.client import Client
     from hamgr.config.source import Loaded, Places
-    from hamgr.v1 import admin_pb2 as pb
 
 DONE, FAILED, USAGE = 0, 1, 2
 
 
+class WrongUsage(Exception):
+    """The command ends with this text, and with the code USAGE."""
+
+
+def client_for(args: argparse.Namespace) -> Client:
+    """For the cluster that `hamgr.cli.target` has chosen, or for this machine's hamgrd."""
+    from hamgr.client import Client
+
+    return Client(args.remote, node=args.via) if args.remote else Client(socket=socket_path(args))
+
+
 def socket_path(args: argparse.Namespace) -> Path:
     """--socket, else the admin_socket of --config, else HAMGR_SOCKET, else the default."""
-    from hamgr.config.model import DEFAULT_ADMIN_SOCKET
-
     if args.socket is not None:
         return Path(args.socket)
     if args.config is not None:
@@ -28,8 +40,6 @@ def socket_path(args: argparse.Namespace) -> Path:
 
 
 def config_path(args: argparse.Namespace) -> Path:
-    from hamgr.config.model import DEFAULT_CONFIG
-
     return args.config or DEFAULT_CONFIG
 
 
@@ -48,12 +58,24 @@ def load(path: Path, node: str = "") -> Loaded:
     return source.load(path, RESOURCE_KINDS, node)
 
 
-def tell_answer(args: argparse.Namespace, answer: pb.Answer, command: str = "") -> int:
-    """What hamgrd said to a request, for people or as JSON; the exit code. command: its name, if it has two words."""
+def tell_outcome(args: argparse.Namespace, request: Callable[[], str], command: str = "") -> int:
+    """Make a request, print its answer, and return the exit code. command: its name, if it has two words."""
+    from hamgr.client import NotAllowed, OutcomeUnknown, Refused
+
+    try:
+        text = request()
+    except (Refused, NotAllowed) as error:
+        return tell_refusal(args, str(error), command)
+    except OutcomeUnknown as error:
+        if args.json:
+            print(json.dumps({"done": False, "text": str(error), "unknown": True}))
+        raise
+    print(json.dumps({"done": True, "text": text}) if args.json else text or "done")
+    return DONE
+
+
+def tell_refusal(args: argparse.Namespace, text: str, command: str = "") -> int:
     if args.json:
-        print(json.dumps({"done": answer.done, "text": answer.text}))
-    if not answer.done:
-        print(f"hamgr {command or args.command}: refused: {answer.text}", file=sys.stderr)
-    elif not args.json:
-        print(answer.text or "done")
-    return DONE if answer.done else FAILED
+        print(json.dumps({"done": False, "text": text}))
+    print(f"hamgr {command or args.command}: refused: {text}", file=sys.stderr)
+    return FAILED

@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import argparse
-import json
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
-from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
-from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, places, socket_path
+from hamgr.cli import loaded_keys
+from hamgr.cli.invocation import (
+    DONE,
+    FAILED,
+    USAGE,
+    client_for,
+    config_path,
+    places,
+)
+from hamgr.client import Client, NotAnswering
 from hamgr.links.keyfile import KeyChangeError, activate_key, add_key, read_keys, retire_key, write_key_file
 from hamgr.links.keys import KeyFileError, parse_number
 from hamgr.links.seal import Method
 from hamgr.v1 import admin_pb2 as pb
-from hamgr.v1 import admin_pb2_grpc as pb_grpc
 
 _VERBS = ("new", "list", "activate", "retire", "reload")
 
@@ -94,15 +100,15 @@ def _new(args: argparse.Namespace, path: Path) -> int:
 
 
 def _change(args: argparse.Namespace, path: Path, number: int) -> int:
-    with _daemon(args, path) as stub:
-        if stub is not None and not args.force:
-            report = stub.GetKeys(pb.KeysRequest(), timeout=STATUS_TIMEOUT)
+    with _daemon(args, path) as client:
+        if client is not None and not args.force:
+            report = client.keys()
             if objection := _objection(args.verb, number, report):
                 print(f"hamgr key {args.verb}: refused: {objection}", file=sys.stderr)
                 return FAILED
         keys = activate_key(path, number) if args.verb == "activate" else retire_key(path, number)
         print(f"{path}: {keys.summary()}")
-        return _reloaded(args, path, stub)
+        return _reloaded(args, path, client)
 
 
 def _objection(verb: str, number: int, report: pb.KeysReport) -> str:
@@ -123,43 +129,33 @@ def _objection(verb: str, number: int, report: pb.KeysReport) -> str:
 
 def _reload(args: argparse.Namespace, path: Path) -> int:
     read_keys(path)
-    with admin(socket_path(args)) as stub:
-        return _ask(args, stub)
+    with client_for(args) as client:
+        return loaded_keys.reload(args, client)
 
 
 def _tell_daemon(args: argparse.Namespace, path: Path) -> int:
-    with _daemon(args, path) as stub:
-        return _reloaded(args, path, stub)
+    with _daemon(args, path) as client:
+        return _reloaded(args, path, client)
 
 
-def _reloaded(args: argparse.Namespace, path: Path, stub: pb_grpc.AdminStub | None) -> int:
-    if stub is None:
+def _reloaded(args: argparse.Namespace, path: Path, client: Client | None) -> int:
+    if client is None:
         print("no hamgrd that uses this file answers here, so nothing was reloaded")
         return DONE
-    return _ask(args, stub)
-
-
-def _ask(args: argparse.Namespace, stub: pb_grpc.AdminStub) -> int:
-    request = pb.ReloadKeysRequest(operator=operator(), force=args.force)
-    answer = stub.ReloadKeys(request, timeout=ANSWER_TIMEOUT)
-    if not answer.done:
-        print(f"hamgr key {args.verb}: hamgrd refused: {answer.text}", file=sys.stderr)
-        return FAILED
-    print(f"hamgrd reloaded the file: {answer.text}")
-    return DONE
+    return loaded_keys.reload(args, client)
 
 
 @contextmanager
-def _daemon(args: argparse.Namespace, path: Path) -> Iterator[pb_grpc.AdminStub | None]:
+def _daemon(args: argparse.Namespace, path: Path) -> Iterator[Client | None]:
     """The daemon here that uses this very file, if one answers."""
-    with ExitStack() as stack:
+    with client_for(args) as client:
         try:
-            stub = stack.enter_context(admin(socket_path(args)))
+            client.pinned()  # a daemon that is there and hangs is an error
         except NotAnswering:
             yield None
             return
-        used = stub.GetKeys(pb.KeysRequest(), timeout=STATUS_TIMEOUT).file
-        yield stub if _same(path, used) else None
+        used = client.keys().file
+        yield client if _same(path, used) else None
 
 
 def _same(path: Path, used: str) -> bool:
@@ -169,31 +165,11 @@ def _same(path: Path, used: str) -> bool:
 def _list(args: argparse.Namespace, path: Path) -> int:
     keys = read_keys(path)
     said: dict[int, pb.KeyStatus] = {}
-    with _daemon(args, path) as stub:
-        if stub is not None:
-            said = {status.number: status for status in stub.GetKeys(pb.KeysRequest(), timeout=STATUS_TIMEOUT).keys}
-    rows = [
-        {
-            "number": number,
-            "method": key.method.value,
-            "active": number == keys.active,
-            "loaded": number in said if said else None,
-            "known_to": list(said[number].known_to) if number in said else [],
-            "unknown_to": list(said[number].unknown_to) if number in said else [],
-            "sealed_by": list(said[number].sealed_by) if number in said else [],
-        }
-        for number, key in keys.keys.items()
-    ]
-    if args.json:
-        print(json.dumps({"file": str(path), "daemon": bool(said), "keys": rows}))
-        return DONE
-    print(f"{path}: {keys.summary()}")
-    for row in rows:
-        facts = ["seals" if row["active"] else "opens"]
-        if row["loaded"] is False:
-            facts.append("hamgrd has not read it yet: hamgr key reload")
-        for text, names in (("known to", "known_to"), ("NOT known to", "unknown_to"), ("sealed by", "sealed_by")):
-            if row[names]:
-                facts.append(f"{text} {', '.join(row[names])}")  # type: ignore[arg-type]
-        print(f"  {row['number']:>3}  {row['method']:<18} {'; '.join(facts)}")
-    return DONE
+    with _daemon(args, path) as client:
+        if client is not None:
+            said = {status.number: status for status in client.keys().keys}
+    rows = []
+    for number, key in keys.keys.items():
+        loaded, status = number in said if said else None, said.get(number, pb.KeyStatus())
+        rows.append(loaded_keys.row(number, key.method.value, number == keys.active, loaded, status))
+    return loaded_keys.show(args, str(path), keys.summary(), rows)

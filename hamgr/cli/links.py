@@ -6,12 +6,10 @@ import argparse
 import json
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
 
-from google.protobuf.message import Message
-
-from hamgr.cli.client import STATUS_TIMEOUT, admin
+from hamgr.cli.invocation import DONE, client_for
+from hamgr.cli.proto_json import plain
 from hamgr.machine import terminal
 from hamgr.v1 import admin_pb2 as pb
 
@@ -23,13 +21,11 @@ _HEADER = ("PEER", "LINK", "STATE", "HEARD", "LOSS", "ROUND TRIP", "JITTER", "IN
 
 
 def links(args: argparse.Namespace) -> int:
-    from hamgr.cli.invocation import DONE, socket_path
-
-    with admin(socket_path(args)) as stub:
+    with client_for(args) as client:
         while True:
-            report = stub.GetLinks(pb.LinksRequest(), timeout=STATUS_TIMEOUT)
+            report = client.links()
             if args.json:
-                print(json.dumps(_plain(report)), flush=True)
+                print(json.dumps(plain(report)), flush=True)
             else:
                 if args.watch and terminal.is_screen(sys.stdout):
                     with terminal.own_escape_codes():
@@ -126,21 +122,3 @@ def _size(count: int) -> str:
             return f"{size:.0f} {unit}" if unit == "B" else f"{size:.1f} {unit}"
         size /= 1000
     return f"{size:.1f} GB"
-
-
-def _plain(message: Message) -> dict[str, Any]:
-    """All fields by name; None for those that are not known. (protobuf's own JSON writes large integers as texts.)"""
-    shown: dict[str, Any] = {}
-    for field in message.DESCRIPTOR.fields:
-        value = getattr(message, field.name)
-        if field.has_presence and not message.HasField(field.name):
-            shown[field.name] = None
-        elif isinstance(value, Message):
-            shown[field.name] = _plain(value)
-        elif isinstance(value, Mapping):
-            shown[field.name] = dict(value)
-        elif isinstance(value, Sequence) and not isinstance(value, str):
-            shown[field.name] = [_plain(item) if isinstance(item, Message) else item for item in value]
-        else:
-            shown[field.name] = value
-    return shown

@@ -6,7 +6,7 @@ import argparse
 import sys
 
 from hamgr.cli.linuxha_scripts.script import Script
-from hamgr.cli.main import main as hamgr
+from hamgr.cli.main import on_this_node as hamgr
 from hamgr.core.cluster import SELECTIONS
 from hamgr.machine.entry_point import run_command
 

@@ -4,27 +4,41 @@ from __future__ import annotations
 
 import argparse
 import importlib
+import os
 import sys
+from collections.abc import Mapping
 
-from hamgr.cli.invocation import DONE, FAILED, USAGE
+from hamgr.cli import target
+from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage
 from hamgr.cli.parser import parser_for
 from hamgr.machine import arguments
 from hamgr.machine.entry_point import run_command
 
 
 def main(argv: list[str] | None = None) -> int:
-    given = sys.argv[1:] if argv is None else argv
+    return _main(sys.argv[1:] if argv is None else argv, os.environ)
+
+
+def on_this_node(words: list[str]) -> int:
+    """For Heartbeat's scripts, which mean this node whatever HAMGR_CLUSTER says."""
+    return _main(words, {})
+
+
+def _main(given: list[str], environment: Mapping[str, str]) -> int:
     parser = parser_for(given)
-    return run_command(f"hamgr {parser.command_in(given)}".strip(), lambda: _run(parser.parse_args(given), given))
+    name = f"hamgr {parser.command_in(given)}".strip()
+    return run_command(name, lambda: _run(parser.parse_args(given), given, environment))
 
 
-def _run(args: argparse.Namespace, given: list[str]) -> int:
+def _run(args: argparse.Namespace, given: list[str], environment: Mapping[str, str]) -> int:
     # A command that the lab runs on its machines may have any words.
-    if args.command != "lab" and (wrong := arguments.fault(given) or arguments.fault_of_names(args)):
+    wrong = "" if args.command == "lab" else arguments.fault(given) or arguments.fault_of_names(args)
+    if wrong := wrong or target.settle_command(args, environment):
         print(f"hamgr {args.command}: {wrong}", file=sys.stderr)
         return USAGE
     try:
-        module, function = args.hamgr_command.split(":")
+        remote = getattr(args, "remote_command", "") if args.remote else ""
+        module, function = (remote or args.hamgr_command).split(":")
         code: int = getattr(importlib.import_module(module), function)(args)
         return code
     except KeyboardInterrupt:
@@ -40,12 +54,15 @@ def explained(command: str, error: Exception) -> int:
 
     The classes are looked up here, so that a command that ends well never imports them.
     """
-    from hamgr.cli.client import NotAnswering
+    from hamgr.client import ClientError, LoginError
     from hamgr.config.problems import ConfigError
 
-    if isinstance(error, NotAnswering):
+    if isinstance(error, ClientError | WrongUsage):
         print(f"{command}: {error}", file=sys.stderr)
-        return FAILED
+        return USAGE if isinstance(error, LoginError | WrongUsage) else FAILED
+    if isinstance(error, ModuleNotFoundError) and target.is_client_only():
+        print(f"{command}: {target.NEEDS_A_NODE} ({error})", file=sys.stderr)
+        return USAGE
     if isinstance(error, ConfigError):
         print(error, file=sys.stderr)
         return USAGE

@@ -5,9 +5,10 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Callable
+from pathlib import Path
 
 from hamgr.cli.changed_lines import changed_lines
-from hamgr.cli.config import is_running, push
+from hamgr.cli.config import is_running, push, running
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path
 from hamgr.config import toml_text
 from hamgr.config.change.edit import EditError, NewNode, with_node, without_node
@@ -15,7 +16,7 @@ from hamgr.config.problems import ConfigError
 
 
 def node(args: argparse.Namespace) -> int:
-    code = push_edited(args, lambda text: _edited(args, text))
+    code = push_edited(args, lambda text: _edited(args, text), args.name)
     if code == DONE and not args.check and not args.json:
         _say_what_is_next(args, str(config_path(args)))
     return code
@@ -29,11 +30,12 @@ def _edited(args: argparse.Namespace, text: str) -> str:
     return with_node(text, NewNode(args.name, addresses, interfaces, args.fence, options))
 
 
-def push_edited(args: argparse.Namespace, edit: Callable[[str], str]) -> int:
-    """Edit the text that hamgrd runs, show the change, and push it."""
-    file = config_path(args)
+def push_edited(args: argparse.Namespace, edit: Callable[[str], str], subject: str = "") -> int:
+    """Edit the text that hamgrd runs, show the change, and push it. subject: the node that comes or goes."""
+    remote = running(args) if args.remote else None
+    file = Path(remote.path) if remote else config_path(args)
     try:
-        old = toml_text.read(file)
+        old = remote.text if remote else toml_text.read(file)
         text = toml_text.text_of(old, file)
         new = edit(text)
     except ConfigError as error:
@@ -42,13 +44,13 @@ def push_edited(args: argparse.Namespace, edit: Callable[[str], str]) -> int:
     except (EditError, ValueError) as error:
         print(f"hamgr node: {file}: {error}", file=sys.stderr)
         return USAGE
-    if not is_running(args, old):
+    if not remote and not is_running(args, old):
         why = "is not what hamgrd runs: push it first (hamgr config push), or take your edits back"
         print(f"hamgr node: refused: {file} {why}", file=sys.stderr)
         return FAILED
     if not args.json:
         print(changed_lines(text, new, str(file)))
-    return push(args, new.encode())
+    return push(args, new.encode(), subject)
 
 
 def _pairs(words: list[str], option: str) -> dict[str, str]:
@@ -69,8 +71,9 @@ def _say_what_is_next(args: argparse.Namespace, file: str) -> None:
             " machine comes back from repair, run: hamgr node add"
         )
         return
+    here = "on a node" if args.remote else "here"
     print(
-        f"{args.name} is added. To set its machine up, run `hamgr setup --replace {args.name}` here. Or by hand:\n"
+        f"{args.name} is added. To set its machine up, run `hamgr setup --replace {args.name}` {here}. Or by hand:\n"
         f"  1. Copy {file}, the key file and all password files to {args.name}. Keep their modes.\n"
         f"  2. Run `hamgr check {file} --node {args.name}` there, and fix what it reports.\n"
         "  3. Start hamgrd there. Do not run `hamgr init`: the node learns from the others before it votes."

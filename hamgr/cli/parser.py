@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from hamgr import __version__
+from hamgr.cli import target
 from hamgr.cli.importing import options as import_options
 from hamgr.cli.setup import options as setup_options
 from hamgr.machine import arguments
@@ -26,13 +27,15 @@ def parser_for(given: list[str]) -> arguments.Parser:
     parser.add_argument(
         "--ha-dir", type=Path, dest="config", metavar="DIR", help="like --config, for Heartbeat's files"
     )
+    target.add_options(parser)
     command = _Commands(parser)
     _add_questions(command)
     _add_requests(command)
     _add_upkeep(command)
+    _add_logins(command)
     _add_setup(command)
     lab = command("lab", "lab.cli:run", "run a test cluster in network namespaces on this machine", json=False)
-    if "lab" in given:
+    if "lab" in given and not target.is_client_only():
         from hamgr.lab.cli import add_arguments
 
         add_arguments(lab)
@@ -44,10 +47,13 @@ class _Commands:
 
     def __init__(self, parser: argparse.ArgumentParser) -> None:
         self._all = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
+        self._client_only = target.is_client_only()
 
     def __call__(self, name: str, function: str, text: str, json: bool = True) -> argparse.ArgumentParser:
         """function: "module:name" below `hamgr`. It takes the parsed arguments and returns the exit code."""
-        one = self._all.add_parser(name, help=text, description=f"{text[0].upper()}{text[1:]}.")
+        hidden = self._client_only and name not in target.REMOTE | target.LOGINS
+        listed: dict[str, Any] = {} if hidden else {"help": text}
+        one = self._all.add_parser(name, description=f"{text[0].upper()}{text[1:]}.", **listed)
         one.set_defaults(hamgr_command=f"hamgr.{function}")
         if json:
             one.add_argument("--json", action="store_true", help="print JSON")
@@ -120,8 +126,11 @@ def _add_upkeep(command: _Commands) -> None:
     )
     check.add_argument("--node", default="", help="also check this machine's files and interfaces, as this node")
     config = command("config", "cli.config:config", "change the configuration on all nodes at once")
-    text = "`push` sends the file; `undo` goes back to the previous one; `withdraw` cancels an unfinished push"
-    config.add_argument("verb", choices=("push", "undo", "withdraw"), help=text)
+    text = (
+        "`push` sends the file; `undo` goes back to the previous one; `withdraw` cancels an unfinished push;"
+        " `pull` writes the running configuration to a new file"
+    )
+    config.add_argument("verb", choices=("push", "undo", "withdraw", "pull"), help=text)
     config.add_argument("file", nargs="?", type=Path, metavar="FILE", help="default: /etc/hamgr/hamgr.toml")
     config.add_argument("--check", action="store_true", help="let every node check the file, but change nothing")
     arbiter = command("arbiter", "cli.arbiter:arbiter", "accept a new arbiter, or explain a disk arbiter's votes")
@@ -139,6 +148,18 @@ def _add_upkeep(command: _Commands) -> None:
         command("resource", "cli.resource_kinds:kinds", "list the kinds of resources, or test a group", False)
     )
     _node_arguments(command("node", "cli.nodes:node", "add a node to the cluster while it runs, or remove one"))
+
+
+def _add_logins(command: _Commands) -> None:
+    login = command("login", "cli.login:login", "store a cluster and your certificate, for --cluster")
+    login.add_argument("address", metavar="ADDRESS[:PORT]", help="any one node (default port: 5414)")
+    login.add_argument("certificate", type=Path, metavar="CERTIFICATE", help="your NAME.pem, from `hamgr tls issue`")
+    login.add_argument("--key", type=Path, metavar="FILE", help="your key (default: NAME.key beside the certificate)")
+    login.add_argument("--ca", type=Path, metavar="FILE", help="the authority (default: ca.pem beside the certificate)")
+    login.add_argument("--name", default="", help="your name for the cluster (default: its own name)")
+    logout = command("logout", "cli.login:logout", "forget a stored cluster", json=False)
+    logout.add_argument("name", metavar="NAME", help="your name for the cluster")
+    command("clusters", "cli.clusters:clusters", "show all stored clusters, one line each")
 
 
 def _add_setup(command: _Commands) -> None:
@@ -249,6 +270,7 @@ def _key_arguments(key: argparse.ArgumentParser) -> None:
         "`new` adds a key, or creates the file; `list` shows the keys; `activate` sends with a key from now on;"
         " `retire` deletes a key; `reload` has hamgrd read the file again"
     )
+    key.set_defaults(remote_command="hamgr.cli.loaded_keys:key")
     key.add_argument("verb", metavar="new|list|activate|retire|reload", help=text)
     key.add_argument(
         "words",

@@ -7,21 +7,18 @@ import json
 import sys
 from typing import TYPE_CHECKING
 
-from hamgr.cli.invocation import DONE, FAILED, USAGE, socket_path, tell_answer
+from hamgr.cli.invocation import DONE, FAILED, USAGE, client_for, tell_outcome
 from hamgr.machine import typed_name
 from hamgr.machine.words import PRESENT
+from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
     from hamgr.core.status import Status
 
 
 def quorum(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
-    from hamgr.client.values import status_from_proto
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        status = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    with client_for(args) as client:
+        status = client.status()
         if args.verb == "show":
             print(json.dumps(_facts(status)) if args.json else "\n".join(_lines(status)))
             return DONE
@@ -34,8 +31,8 @@ def quorum(args: argparse.Namespace) -> int:
             print(check_list(status), file=sys.stderr)
         if not args.yes and not typed_name.confirms("hamgr quorum override", check_list(status), "node", status.node):
             return USAGE if not sys.stdin.isatty() else FAILED
-        answer = stub.OverrideQuorum(pb.OverrideQuorumRequest(off=lost, operator=operator()), timeout=ANSWER_TIMEOUT)
-    return tell_answer(args, answer, "quorum override")
+        request = pb.OverrideQuorumRequest(off=lost)
+        return tell_outcome(args, lambda: client.request("OverrideQuorum", request), "quorum override")
 
 
 def lost_nodes(status: Status) -> list[str]:

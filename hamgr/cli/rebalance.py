@@ -6,13 +6,11 @@ import argparse
 import json
 import sys
 import time
-from typing import TYPE_CHECKING, Any
 
-from hamgr.cli.invocation import DONE, FAILED, USAGE, socket_path
+from hamgr.cli.invocation import DONE, FAILED, USAGE, client_for
+from hamgr.client import Client, ClientError, Refused
 from hamgr.machine.typed_name import confirms
-
-if TYPE_CHECKING:
-    from hamgr.v1 import admin_pb2 as pb
+from hamgr.v1 import admin_pb2 as pb
 
 LOOK = 0.2
 """Seconds between two looks at a group that is on its way."""
@@ -28,13 +26,11 @@ class _Stopped(Exception):
 
 
 def rebalance(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import admin
-
     if args.json and not (args.yes or args.dry_run):
         print("hamgr rebalance: --json needs --dry-run or --yes", file=sys.stderr)
         return USAGE
-    with admin(socket_path(args)) as stub:
-        plan = _plan(stub, args.groups)
+    with client_for(args) as client:
+        plan = _plan(client, args.groups)
         if plan.problem:
             print(f"hamgr rebalance: {plan.problem}", file=sys.stderr)
             return FAILED
@@ -44,24 +40,24 @@ def rebalance(args: argparse.Namespace) -> int:
         if not args.yes:
             _show(plan, False)
             warning = "Each of these groups is stopped, and started on the other node; one after the other."
-            if not confirms("hamgr rebalance", warning, "cluster", _cluster(stub)):
+            if not confirms("hamgr rebalance", warning, "cluster", client.status().cluster):
                 return USAGE if not sys.stdin.isatty() else FAILED
-        return _carry_out(stub, args, plan)
+        return _carry_out(client, args, plan)
 
 
-def _carry_out(stub: Any, args: argparse.Namespace, plan: pb.RebalancePlan) -> int:
+def _carry_out(client: Client, args: argparse.Namespace, plan: pb.RebalancePlan) -> int:
     moved: list[pb.Move] = []
     text, code, under_way = "", DONE, ""
     try:
         for move in plan.moves:
-            _begin(stub, args.groups, move)
+            _begin(client, args.groups, move)
             under_way = f"; {move.group} is still on its way to {move.target}"
-            _arrives(stub, move)
+            _arrives(client, move)
             under_way = ""
             moved.append(move)
             if not args.json:
                 print(f"{move.group} runs on {move.target}", flush=True)
-    except _Stopped as reason:
+    except (_Stopped, ClientError) as reason:
         text, code = str(reason), FAILED
     except KeyboardInterrupt:
         text, code = f"interrupted{under_way}", 130
@@ -74,30 +70,25 @@ def _carry_out(stub: Any, args: argparse.Namespace, plan: pb.RebalancePlan) -> i
     return code
 
 
-def _begin(stub: Any, groups: list[str], move: pb.Move) -> None:
+def _begin(client: Client, groups: list[str], move: pb.Move) -> None:
     """As soon as nothing else is on its way. Raises _Stopped."""
-    from hamgr.cli.client import ANSWER_TIMEOUT, operator
-    from hamgr.v1 import admin_pb2 as pb
-
     waiting = _Waiting()
-    while (now := _plan(stub, groups)).hindrance:
+    while (now := _plan(client, groups)).hindrance:
         waiting.look(now.hindrance)
     if now.problem:
         raise _Stopped(now.problem)
-    request = pb.RebalanceRequest(groups=groups, group=move.group, node=move.target, operator=operator())
-    answer = stub.Rebalance(request, timeout=ANSWER_TIMEOUT)
-    if not answer.done:
-        raise _Stopped(f"{move.group} is not moved: {answer.text}")
+    request = pb.RebalanceRequest(groups=groups, group=move.group, node=move.target)
+    try:
+        client.request("Rebalance", request)
+    except Refused as error:
+        raise _Stopped(f"{move.group} is not moved: {error}") from None
 
 
-def _arrives(stub: Any, move: pb.Move) -> None:
+def _arrives(client: Client, move: pb.Move) -> None:
     """Wait until it runs there. Raises _Stopped if it does not come there."""
-    from hamgr.cli.client import STATUS_TIMEOUT
-    from hamgr.v1 import admin_pb2 as pb
-
     waiting = _Waiting()
     while True:
-        found = stub.Explain(pb.ExplainRequest(group=move.group), timeout=STATUS_TIMEOUT)
+        found = client.read("Explain", pb.ExplainRequest(group=move.group))
         group = found.group
         if (group.owner, group.state) == (move.target, "started"):
             return
@@ -121,19 +112,9 @@ class _Waiting:
         time.sleep(LOOK)
 
 
-def _plan(stub: Any, groups: list[str]) -> pb.RebalancePlan:
-    from hamgr.cli.client import STATUS_TIMEOUT
-    from hamgr.v1 import admin_pb2 as pb
-
-    found: pb.RebalancePlan = stub.PlanRebalance(pb.PlanRebalanceRequest(groups=groups), timeout=STATUS_TIMEOUT)
+def _plan(client: Client, groups: list[str]) -> pb.RebalancePlan:
+    found: pb.RebalancePlan = client.read("PlanRebalance", pb.PlanRebalanceRequest(groups=groups))
     return found
-
-
-def _cluster(stub: Any) -> str:
-    from hamgr.cli.client import STATUS_TIMEOUT
-    from hamgr.v1 import admin_pb2 as pb
-
-    return str(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT).cluster)
 
 
 def _facts(move: pb.Move) -> dict[str, object]:

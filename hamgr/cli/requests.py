@@ -4,21 +4,18 @@ from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Callable
 
-from hamgr.cli.invocation import FAILED, USAGE, socket_path, tell_answer
+from hamgr.cli.invocation import FAILED, USAGE, WrongUsage, client_for, tell_outcome
+from hamgr.client import Client
 from hamgr.machine import typed_name
 
 
 def standby(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
     node, groups = _node_and_selection(args.words)
-    request = pb.StandbyRequest(
-        node=node, online=args.command == "online", operator=operator(), groups=groups, force=args.force
-    )
-    with admin(socket_path(args)) as stub:
-        return tell_answer(args, stub.Standby(request, timeout=ANSWER_TIMEOUT))
+    if args.command == "online":
+        return _send(args, lambda client: client.online(_named(args, node, "NODE")))
+    return _send(args, lambda client: client.standby(_named(args, node, "NODE"), groups=groups, force=args.force))
 
 
 def _node_and_selection(words: list[str]) -> tuple[str, str]:
@@ -31,49 +28,23 @@ def _node_and_selection(words: list[str]) -> tuple[str, str]:
 
 
 def takeover(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    request = pb.TakeoverRequest(group=args.group, node=args.node, operator=operator())
-    with admin(socket_path(args)) as stub:
-        return tell_answer(args, stub.Takeover(request, timeout=ANSWER_TIMEOUT))
+    return _send(args, lambda client: client.takeover(args.group or "all", _named(args, args.node, "--node NODE")))
 
 
 def release(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    request = pb.ReleaseRequest(group=args.group, operator=operator())
-    with admin(socket_path(args)) as stub:
-        return tell_answer(args, stub.Release(request, timeout=ANSWER_TIMEOUT))
+    return _send(args, lambda client: client.release(args.group))
 
 
 def maintenance(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    request = pb.MaintenanceRequest(on=args.word == "on", operator=operator())
-    with admin(socket_path(args)) as stub:
-        return tell_answer(args, stub.Maintenance(request, timeout=ANSWER_TIMEOUT))
+    return _send(args, lambda client: client.maintenance(args.word == "on"))
 
 
 def confirm(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        return tell_answer(
-            args, stub.Confirm(pb.ConfirmRequest(name=args.name, operator=operator()), timeout=ANSWER_TIMEOUT)
-        )
+    return _send(args, lambda client: client.confirm(args.name or None))
 
 
 def cleanup(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    request = pb.CleanupRequest(group=args.group, node=args.node, operator=operator())
-    with admin(socket_path(args)) as stub:
-        return tell_answer(args, stub.Cleanup(request, timeout=ANSWER_TIMEOUT))
+    return _send(args, lambda client: client.cleanup(args.group, _named(args, args.node, "--node NODE")))
 
 
 def fence(args: argparse.Namespace) -> int:
@@ -88,24 +59,13 @@ def fence(args: argparse.Namespace) -> int:
         found = " ".join(args.words)
         print(f"hamgr fence: found {found}, allowed NODE, ack NODE or history [NODE]", file=sys.stderr)
         return USAGE
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        return tell_answer(
-            args, stub.Fence(pb.FenceRequest(node=args.words[0], operator=operator()), timeout=ANSWER_TIMEOUT)
-        )
+    return _send(args, lambda client: client.fence(args.words[0]))
 
 
 def _acknowledge(args: argparse.Namespace, node: str) -> int:
     if not args.yes and not _confirmed(node):
         return USAGE if not sys.stdin.isatty() else FAILED
-    from hamgr.cli.client import ANSWER_TIMEOUT, admin, operator
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        request = pb.ConfirmFencedRequest(node=node, operator=operator())
-        return tell_answer(args, stub.ConfirmFenced(request, timeout=ANSWER_TIMEOUT))
+    return _send(args, lambda client: client.acknowledge_off(node))
 
 
 def _confirmed(node: str) -> bool:
@@ -115,3 +75,14 @@ def _confirmed(node: str) -> bool:
         "If it still runs, two nodes will run the same service and data can be destroyed."
     )
     return typed_name.confirms("hamgr fence ack", warning, "node", node)
+
+
+def _send(args: argparse.Namespace, request: Callable[[Client], str]) -> int:
+    with client_for(args) as client:
+        return tell_outcome(args, lambda: request(client))
+
+
+def _named(args: argparse.Namespace, node: str, how: str) -> str:
+    if args.remote and not node:
+        raise WrongUsage(f'name the node ({how}): there is no "this node" in the remote cluster {args.remote}')
+    return node

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
+from hamgr.client import Client, ClientError, NotRunning
 from hamgr.machine import typed_name
 
 if TYPE_CHECKING:
@@ -75,8 +76,6 @@ class _Daemon:
 
     def hindrance(self) -> str:
         """Why the group can't be started by hand; "" if it can."""
-        from hamgr.cli.client import NotAnswering, NotRunning
-
         try:
             status = self._status()
         except NotRunning:
@@ -84,7 +83,7 @@ class _Daemon:
                 return "hamgrd ended meanwhile, and may come back without maintenance"
             self._answered = False
             return ""
-        except NotAnswering as error:
+        except ClientError as error:
             return f"{error}; hamgrd might start the group meanwhile"
         if self._answered is False:
             return "hamgrd was started meanwhile"
@@ -94,12 +93,8 @@ class _Daemon:
         return _why_not(status, self._group)
 
     def _status(self) -> Status:
-        from hamgr.cli.client import STATUS_TIMEOUT, admin
-        from hamgr.client.values import status_from_proto
-        from hamgr.v1 import admin_pb2 as pb
-
-        with admin(self._socket) as stub:
-            return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+        with Client(socket=self._socket) as client:
+            return client.status()
 
 
 def _why_not(status: Status, name: str) -> str:

@@ -7,7 +7,9 @@ import json
 import sys
 from dataclasses import asdict
 
-from hamgr.cli.invocation import DONE, FAILED, socket_path
+from hamgr.cli.invocation import DONE, FAILED, client_for
+from hamgr.client import ClientError
+from hamgr.client.words import event_line, first_line, is_well, render
 from hamgr.machine import terminal
 
 NO_ANSWER = 2
@@ -15,15 +17,10 @@ NO_ANSWER = 2
 
 
 def status(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
-    from hamgr.client.values import status_from_proto
-    from hamgr.client.words import is_well, render
-    from hamgr.v1 import admin_pb2 as pb
-
     try:
-        with admin(socket_path(args)) as stub:
-            found = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
-    except NotAnswering as error:
+        with client_for(args) as client:
+            found = client.status()
+    except ClientError as error:
         if not args.check:
             raise
         # Monitoring reads standard output; what reads JSON there finds nothing.
@@ -32,7 +29,7 @@ def status(args: argparse.Namespace) -> int:
     if args.json:
         print(json.dumps(asdict(found), default=lambda state: state.value))
     elif args.check:
-        print(render(found).partition("\n")[0])
+        print(terminal.printable(first_line(found)))
     else:
         with terminal.own_escape_codes():
             sys.stdout.write(render(found, terminal.has_colours(sys.stdout)))
@@ -40,14 +37,10 @@ def status(args: argparse.Namespace) -> int:
 
 
 def watch(args: argparse.Namespace) -> int:
-    from hamgr.cli.client import admin
-    from hamgr.client.values import event_from_proto
-    from hamgr.client.words import event_line
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket_path(args)) as stub:
-        for proto in stub.Watch(pb.WatchRequest(past=args.past, follow=not args.no_follow)):
-            event = event_from_proto(proto)
+    with client_for(args) as client:
+        # On a node, the command ends with its daemon.
+        events = client.events(args.past) if args.no_follow else client.watch(args.past, resume=bool(args.remote))
+        for event in events:
             print(json.dumps(asdict(event)) if args.json else event_line(event), flush=True)
             if terminal.reader_is_gone():
                 break

@@ -14,7 +14,7 @@ from typing import Any, Self, TypeVar
 import grpc
 
 from hamgr.client import logins
-from hamgr.client.connection import Connection
+from hamgr.client.connection import Connection, turned_away
 from hamgr.client.errors import ClientError, NotAnswering, OutcomeUnknown, Refused
 from hamgr.client.routes import NetworkRoute, Route, SocketRoute
 from hamgr.client.values import Event, Explanation, event_from_proto, group_from_proto, status_from_proto
@@ -161,13 +161,13 @@ class AsyncClient:
         return other
 
     async def apart_from(self, victim: str) -> Self:
-        """A node that is powered off can't answer, so another node should take the request."""
+        """As `pinned`, but to another node if one answers: the victim would not live to tell the outcome."""
         if self._node or not self.cluster:
             return self
         try:
             return await self.pinned((await self._route.choose(avoid=[victim])).node)
         except NotAnswering:
-            return self
+            return await self.pinned()
 
     async def read(self, method: str, request: Any, timeout: float = READ_TIMEOUT) -> Any:
         """A call that changes nothing. If its node fails, each other node gets a turn."""
@@ -202,8 +202,8 @@ class AsyncClient:
             return await connection.ask(method, request, timeout)
         except grpc.RpcError as error:
             problem = self._failed(connection, error)
-        if not isinstance(problem, NotAnswering):
-            raise problem
+            if not isinstance(problem, NotAnswering) or turned_away(error):
+                raise problem from None
         hamgr = f"hamgr --cluster {self.cluster}" if self.cluster else "hamgr"
         raise OutcomeUnknown(
             f"the outcome is unknown: {problem}. The request may still be carried out."

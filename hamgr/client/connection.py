@@ -76,4 +76,9 @@ class Connection:
             case StatusCode.UNAVAILABLE:
                 why = "it is shutting down, or it has too many clients (`ss -xp` shows who they are)"
                 return NotAnswering(f"{self} closed the connection: {why}")
-        return NotAnswering(f"the call to {self} broke: {details}")
+        return NotAnswering(f"{self}: {details}" if turned_away(error) else f"the call to {self} broke: {details}")
+
+
+def turned_away(error: Any) -> bool:
+    """hamgrd names a reason only for a call that has changed nothing (docs/api.md)."""
+    return any(key == "hamgr-reason" for key, _ in error.trailing_metadata() or ())

@@ -46,7 +46,8 @@ def render(status: Status, colour: bool = False) -> str:
     if status.guard is not None:
         lines.append(f"  guard of {status.node}  {_guard(status.guard)}")
     lines += _troubles(status)
-    for title, texts in (("waiting", waits(status)), ("warnings", status.warnings), ("what you can do", advice(status))):
+    sections = (("waiting", waits(status)), ("warnings", status.warnings), ("what you can do", advice(status)))
+    for title, texts in sections:
         if texts:
             colours[title] = _YELLOW
             lines += ["", title, *(f"  {text}" for text in dict.fromkeys(texts))]

@@ -63,6 +63,18 @@ class Parser(argparse.ArgumentParser):
     """Takes options before, between or after commands and names. It reports a mistake in one line."""
 
     _mixes = False
+    _later: frozenset[str] = frozenset()
+
+    def add_later_option(self, name: str, **details: Any) -> None:
+        """Add an option without changing what any older command line means.
+
+        It has no abbreviation, so those of other options stay unique. A command's own option of this name wins.
+        """
+        self._later |= {name}
+        self.add_argument(name, **details)
+
+    def _get_option_tuples(self, option_string: str) -> Any:
+        return [one for one in super()._get_option_tuples(option_string) if one[1] not in self._later]
 
     def error(self, message: str) -> NoReturn:
         self.exit(2, f"{self.prog}: error: {message}; see `{self.prog} --help`\n")
@@ -106,8 +118,10 @@ class Parser(argparse.ArgumentParser):
         if at is None:
             return words
         command = commands_of(self)[words[at]]
-        own, early = _take(words[:at], self._option_string_actions)
         theirs = _options(command)
+        yielded = self._later & theirs.keys()
+        ours = {name: one for name, one in self._option_string_actions.items() if name not in yielded}
+        own, early = _take(words[:at], ours)
         movable = {name: one for name, one in self._option_string_actions.items() if name not in theirs}
         late, rest = _take(words[at + 1 :], {} if _takes_a_command_line(command) else movable)
         return [*own, *late, words[at], *early, *rest]

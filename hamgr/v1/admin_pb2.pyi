@@ -42,14 +42,16 @@ class ConfigRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class ConfigText(_message.Message):
-    __slots__ = ("text", "digest", "path")
+    __slots__ = ("text", "digest", "path", "previous")
     TEXT_FIELD_NUMBER: _ClassVar[int]
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     PATH_FIELD_NUMBER: _ClassVar[int]
+    PREVIOUS_FIELD_NUMBER: _ClassVar[int]
     text: bytes
     digest: str
     path: str
-    def __init__(self, text: _Optional[bytes] = ..., digest: _Optional[str] = ..., path: _Optional[str] = ...) -> None: ...
+    previous: bytes
+    def __init__(self, text: _Optional[bytes] = ..., digest: _Optional[str] = ..., path: _Optional[str] = ..., previous: _Optional[bytes] = ...) -> None: ...
 
 class StatusRequest(_message.Message):
     __slots__ = ()

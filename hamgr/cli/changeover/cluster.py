@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable, Iterable
 
 from hamgr.cli.changeover import rules
-from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, NotAnswering, admin, operator
 from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.services import Unit, run
+from hamgr.client import Client, ClientError
 from hamgr.config.model import Config
 from hamgr.v1 import admin_pb2 as pb
 
@@ -22,18 +22,19 @@ def refuse(reasons: Iterable[str]) -> None:
 
 
 class Cluster:
-    """The methods raise Failed and NotAnswering."""
+    """The methods raise Failed and ClientError."""
 
     def __init__(self, config: Config) -> None:
         self._config = config
 
     def status(self) -> pb.ClusterStatus:
-        with admin(self._config.admin_socket) as stub:
-            return stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT)
+        with Client(socket=self._config.admin_socket) as client:
+            status: pb.ClusterStatus = client.read("GetStatus", pb.StatusRequest())
+        return status
 
     def survey(self, commit: bool = False) -> rules.Nodes:
-        with admin(self._config.admin_socket) as stub:
-            return list(stub.Changeover(pb.ChangeoverRequest(commit=commit), timeout=ANSWER_TIMEOUT).nodes)
+        with Client(socket=self._config.admin_socket) as client:
+            return list(client.change("Changeover", pb.ChangeoverRequest(commit=commit)).nodes)
 
     def restart_daemon(self) -> None:
         """In a maintenance, this leaves all groups as they are."""
@@ -70,8 +71,8 @@ class Cluster:
         """Every node has stored it when this returns."""
 
         def reasons() -> Iterable[str]:
-            with admin(self._config.admin_socket) as stub:
-                answer = stub.Maintenance(pb.MaintenanceRequest(on=on, operator=operator()), timeout=ANSWER_TIMEOUT)
+            with Client(socket=self._config.admin_socket) as client:
+                answer = client.change("Maintenance", pb.MaintenanceRequest(on=on))
             return () if answer.done else [answer.text]
 
         self._wait(reasons)
@@ -81,7 +82,7 @@ class Cluster:
         while True:
             try:
                 found = list(reasons())
-            except NotAnswering as error:
+            except ClientError as error:
                 if (daemon := Unit("hamgrd")).has_ended():
                     raise Failed(f"hamgrd does not run. Look at {daemon.log}, and start it") from error
                 found = [str(error)]

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr.cli.invocation import DONE, FAILED, USAGE
+from hamgr.client import Client
 from hamgr.config import known_agents
 from hamgr.config.table import either
 from hamgr.fencing.runner import FenceRunner
@@ -94,12 +95,8 @@ def hindrance(config: Config, status: Status, node: str) -> str:
 
 
 def _status(socket: Path) -> Status:
-    from hamgr.cli.client import STATUS_TIMEOUT, admin
-    from hamgr.client.values import status_from_proto
-    from hamgr.v1 import admin_pb2 as pb
-
-    with admin(socket) as stub:
-        return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    with Client(socket=socket) as client:
+        return client.status()
 
 
 def _confirmed(node: str) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import json
 import queue
 import sys
@@ -11,15 +12,12 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-import grpc
-
-from hamgr.cli.client import ANSWER_TIMEOUT, STATUS_TIMEOUT, admin, operator
 from hamgr.cli.invocation import DONE, FAILED, USAGE
-from hamgr.client import Event
-from hamgr.client.values import event_from_proto, status_from_proto
+from hamgr.client import Client, ClientError, Event
+from hamgr.client.blocking import Watch
+from hamgr.client.calls import operator
 from hamgr.config.table import either
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Kind
@@ -101,22 +99,23 @@ class Story:
             self.wrong.append(text)
 
 
-def live(args: argparse.Namespace, config: Config, own: str, socket: Path) -> int:
-    """Raises NotAnswering."""
+def live(args: argparse.Namespace, config: Config, own: str, connect: Callable[[], Client]) -> int:
+    """own: this node, "" over the network. connect: each thread needs its own client. Raises ClientError."""
     node = args.live
     if node not in config.spec.names:
         print(f"fence-test: --live: found {node!r}, allowed {either(config.spec.names)}", file=sys.stderr)
         return USAGE
-    with admin(socket) as stub:
-        before = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    with connect() as client, connect() as watcher:
+        before = client.status()
         if why := hindrance(config, before, node):
             print(f"fence-test: --live {node}: refused: {why}", file=sys.stderr)
             return FAILED
         if not args.yes and not _confirmed(config, before, node):
             return FAILED if sys.stdin.isatty() else USAGE
         story = Story(node, before)
-        began = time.monotonic()
-        reason = _shoot_and_watch(args, stub, story, began, _order(config, before, node, own, stub))
+        with watcher.watch(resume=False) as watch:
+            began = time.monotonic()
+            reason = _shoot_and_watch(args, client, watch, story, began, _order(config, before, node, own, connect))
     return _told(args, config, story, reason, time.monotonic() - began)
 
 
@@ -154,18 +153,19 @@ def _confirmed(config: Config, status: Status, node: str) -> bool:
 Order = Callable[[], tuple[bool, str]]
 
 
-def _order(config: Config, before: Status, node: str, own: str, stub: Any) -> Order:
+def _order(config: Config, before: Status, node: str, own: str, connect: Callable[[], Client]) -> Order:
     """By the coordinator, as `hamgr fence` does; if it is the victim, this node switches it off itself, and the cluster
-    finds it dead."""
+    finds it dead. Over the network, the coordinator first hands over."""
 
     def by_coordinator() -> tuple[bool, str]:
-        answer = stub.Fence(pb.FenceRequest(node=node, operator=f"fence-test of {operator()}"), timeout=ANSWER_TIMEOUT)
+        with connect() as client:
+            answer = client.change("Fence", pb.FenceRequest(node=node, operator=f"fence-test of {operator()}"))
         return answer.done, answer.text
 
     def by_hand() -> tuple[bool, str]:
         return asyncio.run(_switch_off(config, node, own))
 
-    return by_hand if before.coordinator == node else by_coordinator
+    return by_hand if own and before.coordinator == node else by_coordinator
 
 
 async def _switch_off(config: Config, node: str, own: str) -> tuple[bool, str]:
@@ -185,37 +185,35 @@ async def _switch_off(config: Config, node: str, own: str) -> tuple[bool, str]:
     return False, "; ".join(details)
 
 
-def _shoot_and_watch(args: argparse.Namespace, stub: Any, story: Story, began: float, order: Order) -> str:
+def _shoot_and_watch(
+    args: argparse.Namespace, client: Client, watch: Watch, story: Story, began: float, order: Order
+) -> str:
     """ "" when the cluster has recovered, else why not."""
     events: queue.Queue[Event] = queue.Queue()
     answers: queue.Queue[tuple[bool, str]] = queue.Queue()
-    stream = stub.Watch(pb.WatchRequest(past=0, follow=True))
-    stream.initial_metadata()  # from now on nothing is missed
-    threading.Thread(target=_follow, args=(stream, events), daemon=True).start()
+    threading.Thread(target=_follow, args=(watch, events), daemon=True).start()
     threading.Thread(target=_give, args=(order, answers), daemon=True).start()
     show = _silent if args.json else _print
     answered = False
-    try:
-        while time.monotonic() - began < args.timeout:
-            status = status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
-            now = time.monotonic()
-            while not events.empty():
-                event = events.get()
-                show(story.heard(event, event.monotonic - began))
-            for row in story.saw(status, now - began):
-                show(row)
-            if not answered and not answers.empty():
-                answered, text = answers.get()
-                if not answered:
-                    return text
-                row = Row(now - began, story.before.node, "answer", text)
-                story.rows.append(row)
-                show(row)
-            if answered and _gone(status, story) and story.recovered(status):
-                return ""
-            time.sleep(LOOK_EVERY)
-    finally:
-        stream.cancel()
+    while time.monotonic() - began < args.timeout:
+        status = client.status()
+        now = time.monotonic()
+        while not events.empty():
+            event = events.get()
+            at = now if args.remote else event.monotonic  # another machine has another clock
+            show(story.heard(event, at - began))
+        for row in story.saw(status, now - began):
+            show(row)
+        if not answered and not answers.empty():
+            answered, text = answers.get()
+            if not answered:
+                return text
+            row = Row(now - began, story.before.node, "answer", text)
+            story.rows.append(row)
+            show(row)
+        if answered and _gone(status, story) and story.recovered(status):
+            return ""
+        time.sleep(LOOK_EVERY)
     return f"not everything runs again after {args.timeout:g} s"
 
 
@@ -226,18 +224,16 @@ def _gone(status: Status, story: Story) -> bool:
     return now.state not in ("online", "suspect") or now.incarnation != before.incarnation
 
 
-def _follow(stream: Any, events: queue.Queue[Event]) -> None:
-    try:
-        for event in stream:
-            events.put(event_from_proto(event))
-    except grpc.RpcError:
-        return  # cancelled at the end; if hamgrd ended, the next look at the status says so
+def _follow(watch: Watch, events: queue.Queue[Event]) -> None:
+    with contextlib.suppress(ClientError):  # cancelled at the end; if hamgrd ended, the next status says so
+        for event in watch:
+            events.put(event)
 
 
 def _give(order: Order, answers: queue.Queue[tuple[bool, str]]) -> None:
     try:
         answers.put(order())
-    except (grpc.RpcError, OSError) as error:
+    except (ClientError, OSError) as error:
         answers.put((False, f"the request was interrupted: {error}"))
 
 

@@ -12,9 +12,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hamgr import __version__
-from hamgr.cli.invocation import DONE, FAILED, USAGE, config_path, load
+from hamgr.cli import target
+from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage, client_for, config_path, load
+from hamgr.cli.main import explained
+from hamgr.client import Client, NotRunning
 from hamgr.machine import arguments, terminal
 from hamgr.machine.entry_point import run_command
+from hamgr.v1 import admin_pb2 as pb
 
 if TYPE_CHECKING:
     from hamgr.config.model import Config
@@ -31,20 +35,13 @@ def main(argv: list[str] | None = None) -> int:
 
 def _main(words: list[str]) -> int:
     args = _parser().parse_args(words)
-    if wrong := arguments.fault(words) or arguments.fault_of_names(args):
+    if wrong := arguments.fault(words) or arguments.fault_of_names(args) or target.settle(args):
         print(f"fence-test: {wrong}", file=sys.stderr)
         return USAGE
-    from hamgr.cli.client import NotAnswering
-    from hamgr.config.problems import ConfigError
-
     try:
-        return _run(args)
-    except ConfigError as error:
-        print(error, file=sys.stderr)
-        return USAGE
-    except NotAnswering as error:
-        print(f"fence-test: {error}", file=sys.stderr)
-        return FAILED
+        return _run_remotely(args) if args.remote else _run(args)
+    except Exception as error:
+        return explained("fence-test", error)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -79,7 +76,35 @@ def _parser() -> argparse.ArgumentParser:
         metavar="S",
         help="with --identify or --live: seconds to wait (default: 120)",
     )
+    target.add_options(parser)
     return parser
+
+
+def _run_remotely(args: argparse.Namespace) -> int:
+    if args.identify or args.here or args.node:
+        raise WrongUsage("--identify, --here and --node work only on a node, without --cluster or HAMGR_CLUSTER")
+    with client_for(args) as cluster:
+        client = cluster.apart_from(args.live or "")
+        status = client.status()
+        if not args.live:
+            return _try_remotely(args, client, status)
+    from hamgr.cli.config import running
+    from hamgr.cli.fences.live import live
+    from hamgr.config.toml import parse
+
+    found = running(args)
+    return live(args, parse(found.text, Path(found.path)), "", lambda: Client(args.remote, node=status.node))
+
+
+def _try_remotely(args: argparse.Namespace, client: Client, status: Status) -> int:
+    """An operator may not read the configuration, so the replies must tell which devices exist."""
+    trials, missed = _from_everywhere(client)
+    if not trials and not missed:
+        raise WrongUsage(f"{status.cluster} has no [fence.NAME]: nothing can be fenced")
+    trials.sort(key=lambda one: (one.device, one.tester))
+    bare = [node.name for node in status.nodes if all(trial.victim != node.name for trial in trials)]
+    notes = [*_not_tried(missed), *(f"no fence device of {name} was tried: does it have one?" for name in bare)]
+    return _report(args, status.cluster, status.node, trials, notes, sorted({one.tester for one in missed}))
 
 
 def _run(args: argparse.Namespace) -> int:
@@ -104,7 +129,7 @@ def _run(args: argparse.Namespace) -> int:
     if args.live:
         from hamgr.cli.fences.live import live
 
-        return live(args, config, node, socket)
+        return live(args, config, node, lambda: Client(socket=socket))
     return _try_all(args, config, node, socket)
 
 
@@ -119,7 +144,11 @@ def _try_all(args: argparse.Namespace, config: Config, node: str, socket: Path) 
     elif _own_digest(status) != config.digest:
         why = f"hamgrd does not use {config.path}, so the test ran only from this node"
     else:
-        return _told(args, config, node, *_from_everywhere(config, socket))
+        with Client(socket=socket) as client:
+            trials, missed = _from_everywhere(client)
+        order = [device.name for device in config.fence_devices]
+        trials.sort(key=lambda one: (order.index(one.device), config.spec.names.index(one.tester)))
+        return _told(args, config, node, trials, _not_tried(missed))
     trials = asyncio.run(from_here(config, node, _hearing(config, status)))
     return _told(args, config, node, trials, [why])
 
@@ -128,33 +157,24 @@ def _own_digest(status: Status) -> str:
     return next((node.config for node in status.nodes if node.name == status.node), "")
 
 
-def _from_everywhere(config: Config, socket: Path) -> tuple[list[Trial], list[str]]:
-    """By the hamgrds of all nodes: trials in the order of the configuration, and what could not be tried."""
-    from hamgr.cli.client import admin
+def _from_everywhere(client: Client) -> tuple[list[Trial], list[pb.FenceTrial]]:
+    """By the hamgrds of all nodes: the trials, and what could not be tried."""
     from hamgr.fencing.trial import Trial
-    from hamgr.v1 import admin_pb2 as pb
 
-    trials, notes = [], []
-    with admin(socket) as stub:
-        for one in stub.TestFences(pb.TestFencesRequest()):
-            if one.problem:
-                notes.append(f"{one.device} was not tried from {one.tester}: {one.problem}")
-            else:
-                trials.append(Trial.from_dict(json.loads(one.json)))
-    order = [device.name for device in config.fence_devices]
-    names = config.spec.names
-    return sorted(trials, key=lambda one: (order.index(one.device), names.index(one.tester))), sorted(notes)
+    replies = client.read_stream("TestFences", pb.TestFencesRequest(), None)
+    trials = [Trial.from_dict(json.loads(one.json)) for one in replies if not one.problem]
+    return trials, [one for one in replies if one.problem]
+
+
+def _not_tried(missed: Sequence[pb.FenceTrial]) -> list[str]:
+    return sorted(f"{one.device} was not tried from {one.tester}: {one.problem}" for one in missed)
 
 
 def _status(socket: Path) -> Status | None:
     """What hamgrd says; None when there is none."""
-    from hamgr.cli.client import STATUS_TIMEOUT, NotRunning, admin
-    from hamgr.client.values import status_from_proto
-    from hamgr.v1 import admin_pb2 as pb
-
     try:
-        with admin(socket) as stub:
-            return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+        with Client(socket=socket) as client:
+            return client.status()
     except NotRunning:
         return None
 
@@ -186,11 +206,15 @@ async def from_here(config: Config, node: str, hearing: Mapping[str, Hearing]) -
 
 
 def _told(args: argparse.Namespace, config: Config, node: str, trials: Sequence[Trial], notes: list[str]) -> int:
+    return _report(args, config.spec.name, node, trials, [*notes, *_notes(config, trials)], _untried(config, trials))
+
+
+def _report(
+    args: argparse.Namespace, cluster: str, node: str, trials: Sequence[Trial], notes: list[str], untried: list[str]
+) -> int:
     from hamgr.cli.fences.junit import junit_xml
     from hamgr.cli.fences.matrix import render, summary
 
-    notes = [*notes, *_notes(config, trials)]
-    untried = _untried(config, trials)
     if args.junit:
         try:
             args.junit.write_text(junit_xml(trials, datetime.now(UTC)))
@@ -199,13 +223,13 @@ def _told(args: argparse.Namespace, config: Config, node: str, trials: Sequence[
             return USAGE
     good = not any(trial.failed for trial in trials)
     if args.json:
-        shown = {"cluster": config.spec.name, "node": node, "good": good, "untried": untried, "notes": notes}
+        shown = {"cluster": cluster, "node": node, "good": good, "untried": untried, "notes": notes}
         print(json.dumps(shown | {"trials": [trial.as_dict() for trial in trials]}))
     else:
         with terminal.own_escape_codes():
             sys.stdout.write(render(trials, terminal.has_colours(sys.stdout)))
         sys.stdout.write("\n" + "".join(f"{note}\n" for note in notes))
-        print(f"{config.spec.name}: {summary(trials, untried)}")
+        print(f"{cluster}: {summary(trials, untried)}")
     return DONE if good else FAILED
 
 

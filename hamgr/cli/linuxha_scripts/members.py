@@ -8,7 +8,7 @@ from pathlib import Path
 
 from hamgr.cli.invocation import DONE
 from hamgr.cli.linuxha_scripts.script import Refused, Script, configuration, global_options
-from hamgr.cli.main import main as hamgr
+from hamgr.cli.main import on_this_node as hamgr
 
 NORMAL_WEIGHT = 100
 """Of a node in Heartbeat. It is one vote."""

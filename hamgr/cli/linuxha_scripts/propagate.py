@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hamgr.cli.invocation import DONE, load
 from hamgr.cli.linuxha_scripts.script import Refused, Script, configuration, global_options
-from hamgr.cli.main import main as hamgr
+from hamgr.cli.main import on_this_node as hamgr
 
 CONNECT_TIMEOUT = 10
 """Seconds: a node that is off must not hold up the others for minutes."""

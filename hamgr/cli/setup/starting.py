@@ -8,14 +8,13 @@ from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from hamgr.cli.client import STATUS_TIMEOUT, NotAnswering, admin
 from hamgr.cli.setup import services
 from hamgr.cli.setup.checks import check_machine
 from hamgr.cli.setup.dialogue import Dialogue, say
 from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.invitation import POLL
 from hamgr.cli.setup.progress import Progress
-from hamgr.client.values import status_from_proto
+from hamgr.client import Client, ClientError
 from hamgr.client.words import is_well, render
 from hamgr.config.model import DEFAULT_ADMIN_SOCKET, DEFAULT_STATE_DIR, Config
 from hamgr.core.durable import Durable
@@ -23,7 +22,6 @@ from hamgr.core.status import Status
 from hamgr.health import node_check
 from hamgr.machine.words import PRESENT
 from hamgr.state.store import DATABASE, StateStore, initialise
-from hamgr.v1 import admin_pb2 as pb
 
 HEARING = 60.0
 """Seconds in which a started node must hear the others."""
@@ -32,8 +30,8 @@ SETTLING = 20.0
 
 
 def status_at(socket: Path) -> Status | None:
-    with suppress(NotAnswering), admin(socket) as stub:
-        return status_from_proto(stub.GetStatus(pb.StatusRequest(), timeout=STATUS_TIMEOUT))
+    with suppress(ClientError), Client(socket=socket) as client:
+        return client.status()
     return None
 
 

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.admin.events import LoggedEvent
 from hamgr.cli.fences.live import Story, hindrance
+from hamgr.client import Event
 from hamgr.config.model import Config
 from hamgr.config.toml import load
 from hamgr.core.cluster import GroupState
-from hamgr.core.effects import Announce, Kind
+from hamgr.core.effects import Kind
 from hamgr.core.status import ArbiterStatus, GroupStatus, NodeStatus, Status
 
 CONFIG = """
@@ -46,8 +46,8 @@ def status(web: GroupStatus, a: str = "online", life: int = 7) -> Status:
     return Status("c", "b", 3, "coordinator", 1, "b", True, 2, 2, 1.0, False, arbiter, nodes, (web,), ())
 
 
-def event(kind: Kind, node: str = "", group: str = "") -> LoggedEvent:
-    return LoggedEvent(1, 0.0, 0.0, "b", Announce(kind, "text", node, group))
+def event(kind: Kind, node: str = "", group: str = "") -> Event:
+    return Event(1, 0.0, 0.0, "b", kind.value, node, group, "", "text", {})
 
 
 def test_two_owners_at_one_moment_are_told_once() -> None:

@@ -4,10 +4,6 @@ from __future__ import annotations
 
 import argparse
 import json
-from collections.abc import Iterator
-from contextlib import contextmanager
-from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -55,7 +51,7 @@ class Daemon:
         return pb.ExplainReply(group=group, by="a")
 
     def GetStatus(self, request: pb.StatusRequest, timeout: float) -> Any:
-        return SimpleNamespace(cluster="office")
+        return pb.ClusterStatus(cluster="office")
 
 
 @pytest.fixture(autouse=True)
@@ -65,13 +61,13 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def run(monkeypatch: pytest.MonkeyPatch, daemon: Daemon, **options: bool) -> int:
-    @contextmanager
-    def admin(path: Path) -> Iterator[Daemon]:
-        yield daemon
+    async def ask(_: object, method: str, request: Any, timeout: float = 0) -> Any:
+        return getattr(daemon, method)(request, timeout)
 
-    monkeypatch.setattr("hamgr.cli.client.admin", admin)
+    monkeypatch.setattr("hamgr.client.routes.SocketRoute._probe", lambda _: None)
+    monkeypatch.setattr("hamgr.client.connection.Connection.ask", ask)
     wanted = {"yes": True, "dry_run": False, "json": False, **options}
-    return rebalance(argparse.Namespace(groups=[], socket="/none", config=None, **wanted))
+    return rebalance(argparse.Namespace(groups=[], socket="/none", config=None, remote="", **wanted))
 
 
 def test_one_after_the_other_each_when_nothing_else_is_on_its_way(
