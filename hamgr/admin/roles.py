@@ -30,6 +30,7 @@ METHODS: Mapping[str, Rule] = {
     "GetLinks": Rule(Role.VIEWER),
     "GetKeys": Rule(Role.VIEWER),
     "GetFenceHistory": Rule(Role.VIEWER),
+    "GetAudit": Rule(Role.VIEWER),
     "Explain": Rule(Role.VIEWER),
     "PlanRebalance": Rule(Role.VIEWER),
     "Watch": Rule(Role.VIEWER),
@@ -52,6 +53,7 @@ METHODS: Mapping[str, Rule] = {
     "ReloadKeys": Rule(Role.ADMIN, changes=True),
     # A configuration may hold passwords, and even its check runs programs as root.
     "GetConfig": Rule(Role.ADMIN),
+    "GetReport": Rule(Role.ADMIN),
     "StageConfig": Rule(Role.ADMIN, changes=True),
     "SwitchConfig": Rule(Role.ADMIN, changes=True),
     "WithdrawConfig": Rule(Role.ADMIN, changes=True),

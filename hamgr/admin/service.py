@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import aclosing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import grpc
 
+from hamgr.admin.audit.recorder import Recorder
 from hamgr.admin.calls import Audit, Checked, caller_of, unrecorded
 from hamgr.admin.changeover import ChangeoverHandler
 from hamgr.admin.convert import event_to_proto, status_to_proto
@@ -22,6 +24,7 @@ from hamgr.admin.inquiries import InquiryHandler
 from hamgr.admin.keys import KeysHandler
 from hamgr.admin.links import LinksHandler
 from hamgr.admin.push import PushHandler
+from hamgr.admin.report.handler import ReportHandler
 from hamgr.admin.running_node import RunningNode
 from hamgr.admin.socket_file import AdminError, free
 from hamgr.core.events import Verb
@@ -57,6 +60,8 @@ class Handlers:
     inquiries: InquiryHandler
     changeover: ChangeoverHandler
     description: DescriptionHandler
+    audit: Recorder
+    report: ReportHandler
 
 
 class AdminServer:
@@ -187,6 +192,14 @@ class Service(admin_pb2_grpc.AdminServicer):
 
     async def GetFenceHistory(self, request: pb.FenceHistoryRequest, context: Any) -> pb.FenceHistory:
         return pb.FenceHistory(fences=map(past_fence_out, self._handlers.history.of(request.node)))
+
+    async def GetAudit(self, request: pb.AuditRequest, context: Any) -> pb.AuditRecord:
+        return await self._handlers.audit.search(request)
+
+    async def GetReport(self, request: pb.ReportRequest, context: Any) -> AsyncIterator[pb.NodeReport]:
+        async with aclosing(self._handlers.report.gather(request)) as reports:
+            async for report in reports:
+                yield report
 
     async def Confirm(self, request: pb.ConfirmRequest, context: Any) -> pb.Answer:
         is_node = any(node.name == request.name for node in self._host.status().nodes)

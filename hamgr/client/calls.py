@@ -5,7 +5,6 @@ from __future__ import annotations
 import copy
 import getpass
 import os
-import re
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from socket import gethostname
@@ -22,16 +21,12 @@ from hamgr.client.watching import AsyncWatch
 from hamgr.client.wires import AsyncWire, Wire
 from hamgr.config.default_paths import DEFAULT_ADMIN_SOCKET
 from hamgr.core.status import Status
+from hamgr.machine.words import LOST_ON_THE_WAY
 from hamgr.v1 import admin_pb2 as pb
 
 READ_TIMEOUT = 5.0
 ANSWER_TIMEOUT = 120.0
 """Seconds. A request waits for its effect: stops, fencing, starts."""
-
-_LOST_ON_THE_WAY = re.compile(
-    r"\S+ got the request, but is no longer coordinator|no answer (from [^;]+ )?in time|the coordinator was lost"
-)
-"""A node answers like this when it has passed a request on, and does not know the outcome itself."""
 
 _T = TypeVar("_T")
 
@@ -215,7 +210,7 @@ class AsyncClient:
         answer: pb.Answer = await self.change(method, request, timeout)
         if answer.done:
             return answer.text
-        if _LOST_ON_THE_WAY.match(answer.text):
+        if LOST_ON_THE_WAY.match(answer.text):
             raise OutcomeUnknown(f"the outcome is unknown: {answer.text}")
         raise Refused(answer.text)
 

@@ -351,6 +351,19 @@ class InquiryTold:
 
 
 @dataclass(frozen=True, slots=True)
+class Parcel:
+    """Bytes that only the handlers of a topic understand (`hamgr.admin.parcels`).
+
+    question: its number, or 0 if no answer is wanted. answers: the number of the question that it answers.
+    """
+
+    topic: str
+    data: bytes
+    question: int = 0
+    answers: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class ArbiterReport:
     """A node's report to the arbiter, each keepalive and at once when it claims an epoch.
 
@@ -447,6 +460,7 @@ Body: TypeAlias = (
     | FenceTrialTold
     | Inquiry
     | InquiryTold
+    | Parcel
     | ArbiterReport
     | ArbiterAnswer
 )
@@ -459,6 +473,8 @@ def slot(body: Body) -> str:
         return f"Forward {body.request} {body.verb} {body.group}"
     if isinstance(body, ForwardReply):
         return f"ForwardReply {body.request}"
+    if isinstance(body, Parcel):
+        return f"Parcel {body.topic} {bool(body.answers)}"
     return type(body).__name__
 
 

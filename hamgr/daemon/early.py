@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from hamgr.admin.events import EventLog
 from hamgr.config.model import GUARD_SUFFIX, Config, SelfFence
@@ -14,6 +14,7 @@ from hamgr.core.messages import Packet
 from hamgr.core.node import Node
 from hamgr.daemon.failback_windows import FailbackWindows
 from hamgr.daemon.groups import Groups
+from hamgr.daemon.signals import Record
 from hamgr.guard.client import GuardClient, GuardSettings
 from hamgr.guard.orders import Order
 from hamgr.health.score import Health
@@ -65,6 +66,11 @@ class Early:
         )
         self.guard = None if watches else _guard(config, name, self.groups, host)
         self.world = World(self.links, None, None, self.groups, self.writer, guard=self.guard)
+        self.signal_recorder: Record | None = None
+        """The audit record is a late part."""
+
+    async def record_signal(self, signal: str, method: str, work: Awaitable[tuple[bool, str]]) -> None:
+        await (self.signal_recorder(signal, method, work) if self.signal_recorder else work)
 
     def _received(self, link: str, packet: Packet) -> None:
         if not any(takes(packet) for takes in self.packet_handlers):

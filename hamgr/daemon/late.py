@@ -9,6 +9,7 @@ import functools
 import logging
 from typing import TYPE_CHECKING
 
+from hamgr.admin.audit.recorder import Recorder
 from hamgr.admin.changeover import ChangeoverHandler
 from hamgr.admin.description import DescriptionHandler
 from hamgr.admin.drbd import DrbdPeerHandler
@@ -17,7 +18,9 @@ from hamgr.admin.history import FenceHistory
 from hamgr.admin.inquiries import InquiryHandler
 from hamgr.admin.keys import KeysHandler
 from hamgr.admin.links import LinksHandler
+from hamgr.admin.parcels import Parcels
 from hamgr.admin.push import PushHandler
+from hamgr.admin.report.handler import ReportHandler
 from hamgr.admin.service import AdminServer, Handlers
 from hamgr.alerts.alerts import Alerts
 from hamgr.arbiter_session.renewal import Renewal
@@ -61,6 +64,11 @@ class Late:
         self.push = PushHandler(config, name, host, links, writer, Envelope(early.codec), warn)
         self.history = FenceHistory(config, name, host, links, writer, early.store.history())
         self.history.recover(early.store.unhistoric())
+        peers = node.membership.peers
+        parcels = Parcels(links, lambda: {peer.name: peer.incarnation for peer in peers.values() if peer.heard})
+        self.audit = Recorder(config, name, early.codec.incarnation, parcels)
+        early.signal_recorder = self.audit.signalled
+        self.report = ReportHandler(config, name, parcels, early.codec)
 
         self.arbiter = _arbiter_session(config, early.codec, host, early.doubles)
         identity = config.arbiter.identity if config.arbiter is not None else None
@@ -105,11 +113,11 @@ class Late:
         )
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,
-            self.inquiries, self.changeover, DescriptionHandler(config),
+            self.inquiries, self.changeover, DescriptionHandler(config), self.audit, self.report,
         )  # fmt: skip
-        self.admin = AdminServer(config.admin_socket, host, handlers)
+        self.admin = AdminServer(config.admin_socket, host, handlers, self.audit.change)
         listeners = (self.readiness, self.push, self.history, self.drbd, self.fences, self.changeover, self.inquiries)
-        early.packet_handlers = [listener.takes for listener in listeners]
+        early.packet_handlers = [listener.takes for listener in (*listeners, parcels)]
 
     def complete_host(self) -> None:
         """Give the host what it began without."""

@@ -46,7 +46,7 @@ def early_parts(early: Early) -> list[Part | None]:
         Part(early.windows.start, early.windows.close, Stage.NODE),
         Part(None, early.groups.close, Stage.NODE),
         Part(guard.start if watchdog else None, guard.close, Stage.NODE) if guard else None,
-        Part(lambda: end_on_signals(host)),
+        Part(lambda: end_on_signals(host, early.record_signal)),
         Part(lambda: host.begin(early.world), host.close, Stage.NODE),  # sends the first heartbeat
         Part(guard.begin) if guard and not watchdog else None,
     ]
@@ -54,7 +54,8 @@ def early_parts(early: Early) -> list[Part | None]:
 
 def late_parts(early: Early, late: Late) -> list[Part | None]:
     return [
-        Part(lambda: reload_on_hangup(late.keys.reload)),
+        Part(late.audit.start, late.audit.close, Stage.OPERATORS),
+        Part(lambda: reload_on_hangup(late.keys.reload, early.record_signal)),
         Part(early.links.open_rest),
         Part(late.complete_host),
         Part(lambda: late.alerts.start(early.host.events), late.alerts.close, Stage.OPERATORS),
@@ -65,6 +66,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(late.checks.start, late.checks.close, Stage.STANDING) if late.checks else None,
         Part(late.renewal.start, late.renewal.close, Stage.STANDING) if late.renewal else None,
         Part(late.history.start, late.history.close, Stage.CHORES),
+        Part(None, late.report.close, Stage.CHORES),
         Part(None, late.inquiries.close, Stage.CHORES),
         Part(None, late.changeover.close, Stage.CHORES),
         Part(None, late.drbd.close, Stage.CHORES),

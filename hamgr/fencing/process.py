@@ -49,10 +49,10 @@ def signal_group(leader: int, number: signal.Signals) -> None:
         os.killpg(leader, number)
 
 
-async def _drain(stream: asyncio.StreamReader) -> bytes:
+async def _drain(stream: asyncio.StreamReader, limit: int) -> bytes:
     kept = bytearray()
     while chunk := await stream.read(OUTPUT_LIMIT):
-        kept += chunk[: OUTPUT_LIMIT - len(kept)]
+        kept += chunk[: limit - len(kept)]
     return bytes(kept)
 
 
@@ -63,15 +63,15 @@ def agent_stdin(device: FenceDeviceConfig, action: str) -> str:
     return "".join(f"{name}={value}\n" for name, value in lines.items())
 
 
-async def run_process(argv: Sequence[str], stdin: str, timeout: float) -> AgentExit:
+async def run_process(argv: Sequence[str], stdin: str, timeout: float, output_limit: int = OUTPUT_LIMIT) -> AgentExit:
     """Run to its end, or kill its process group after timeout seconds. Raises AgentNotRun."""
     try:
-        return await insist(functools.partial(_run_process, argv, stdin, timeout))
+        return await insist(functools.partial(_run_process, argv, stdin, timeout, output_limit))
     except NotAsked as error:
         raise AgentNotRun(str(error)) from error
 
 
-async def _run_process(argv: Sequence[str], stdin: str, timeout: float) -> AgentExit:
+async def _run_process(argv: Sequence[str], stdin: str, timeout: float, output_limit: int) -> AgentExit:
     """Raises AgentNotRun, and NotAsked."""
     began = time.monotonic()
     pipe = asyncio.subprocess.PIPE
@@ -91,7 +91,7 @@ async def _run_process(argv: Sequence[str], stdin: str, timeout: float) -> Agent
     with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # one that reads nothing, or could not be loaded
         process.stdin.write(stdin.encode())
     process.stdin.close()
-    output = asyncio.gather(_drain(process.stdout), _drain(process.stderr), process.wait())
+    output = asyncio.gather(_drain(process.stdout, output_limit), _drain(process.stderr, OUTPUT_LIMIT), process.wait())
     try:
         await asyncio.wait({output}, timeout=timeout)
         timed_out = not output.done()

@@ -393,6 +393,17 @@ def past_fence_in(fence: pb.PastFence) -> core.PastFence:
 _Out = Callable[[Any], Any]
 _In = Callable[[Any], core.Body]
 
+def _parcel_out(body: core.Parcel) -> pb.InquiryTold:
+    parcel = pb.Parcel(topic=body.topic, data=body.data, question=body.question, answers=body.answers)
+    return pb.InquiryTold(parcel=parcel)
+
+
+def _told_in(body: pb.InquiryTold) -> core.InquiryTold | core.Parcel:
+    if body.HasField("parcel"):
+        return core.Parcel(body.parcel.topic, body.parcel.data, body.parcel.question, body.parcel.answers)
+    return core.InquiryTold(body.request, body.card, body.problem)
+
+
 _BODIES: dict[type[core.Body], tuple[str, _Out, _In]] = {
     core.Heartbeat: ("heartbeat", _heartbeat_out, _heartbeat_in),
     core.VoteRequest: (
@@ -545,8 +556,9 @@ _BODIES: dict[type[core.Body], tuple[str, _Out, _In]] = {
     core.InquiryTold: (
         "inquiry_told",
         lambda body: pb.InquiryTold(request=body.request, card=body.card, problem=body.problem),
-        lambda body: core.InquiryTold(body.request, body.card, body.problem),
+        _told_in,
     ),
+    core.Parcel: ("inquiry_told", _parcel_out, _told_in),
     core.ArbiterReport: ("arbiter_report", _arbiter_report_out, _arbiter_report_in),
     core.ArbiterAnswer: ("arbiter_answer", _arbiter_answer_out, _arbiter_answer_in),
 }

@@ -55,3 +55,8 @@ LINK_KINDS: Mapping[str, LinkFactory] = MappingProxyType(
 
 SLOW = frozenset({"grpc"})
 """Kinds that load a large library: a heartbeat that can go another way does not wait for it."""
+
+
+def byte_time(config: LinkConfig) -> float:
+    """Seconds that a byte takes; 0 on a network. A serial line sends ten bits for it. A disk counts as 1 kB a poll."""
+    return {"serial": 10 / config.baud, "disk": config.poll / 1000}.get(config.kind, 0.0)

@@ -35,6 +35,8 @@ class Quality:
     def __init__(self) -> None:
         self.frames_in = self.bytes_in = self.frames_out = self.bytes_out = 0
         self.heard_us = 0
+        self.echoed_us = 0
+        """When we sent the newest heartbeat that the peer has echoed: then the link worked in both directions."""
         self.round_trip: float | None = None
         """Seconds, smoothed; None before the first."""
         self._life = 0
@@ -87,6 +89,7 @@ class Quality:
         self._transit = transit
         took_us = now_us - clocks.echo_us - clocks.held_us
         if clocks.echo_us and took_us >= 0:
+            self.echoed_us = max(self.echoed_us, clocks.echo_us)
             took = took_us / 1e6
             old = self.round_trip
             self.round_trip = took if old is None else old + (took - old) / LATE_SHARE

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from hamgr.config.model import Config, LinkConfig
-from hamgr.core.messages import Body, Heartbeat, Packet, slot
+from hamgr.core.messages import Body, Heartbeat, Packet, Parcel, slot
 from hamgr.links.codec import MAX_FRAME, Codec, Rejected, RejectReason
 from hamgr.links.counters import Counters
-from hamgr.links.kinds import LINK_KINDS, SLOW
+from hamgr.links.kinds import LINK_KINDS, SLOW, byte_time
 from hamgr.links.link import Link, Local
 from hamgr.links.quality import Quality
 from hamgr.links.refusals import Refusals
@@ -52,6 +52,7 @@ class Transport:
         self._deliver = deliver
         self._changed = changed
         self._muted = False
+        self._deadtime = config.spec.timing.deadtime
         self.counters = Counters()
         self.refusals = Refusals(config, node)
         self.wall_clocks = WallClocks(node)
@@ -105,14 +106,14 @@ class Transport:
         return LINK_KINDS[config.kind](config, self._local, self)
 
     def send(self, to: str, to_incarnation: int, body: Body, number: int = 0) -> None:
-        """Send a message to a node, on every link that leads there."""
+        """Send a message to a node, on every link that leads there. A parcel spares the narrow links."""
         if self._muted:
             return
         packet = Packet(self._codec.node, self._codec.incarnation, to, to_incarnation, body, number)
         about = slot(body)
         beats = isinstance(body, Heartbeat)
         now_us = time.monotonic_ns() // 1000
-        for name in self._reach[to]:
+        for name in self._for_parcels(to) if isinstance(body, Parcel) else self._reach[to]:
             if name not in self._links:
                 continue
             quality = self.quality[to, name]
@@ -124,6 +125,15 @@ class Transport:
                 continue
             quality.sent(len(frame))
             self._links[name].send(to, frame, about)
+
+    def byte_time(self, to: str) -> float:
+        """Seconds for which each byte of a parcel occupies a link to this node; 0 while a network leads there."""
+        return max((byte_time(self.states[name].config) for name in self._for_parcels(to)), default=0.0)
+
+    def _for_parcels(self, to: str) -> list[str]:
+        networks = [name for name in self._reach[to] if not byte_time(self.states[name].config)]
+        lately_us = (time.monotonic() - self._deadtime) * 1e6
+        return networks if any(self.quality[to, name].echoed_us > lately_us for name in networks) else self._reach[to]
 
     def warnings(self) -> tuple[str, ...]:
         """For the status."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Sequence
 
@@ -14,6 +15,10 @@ OFF = ("fenced", "acknowledged")
 
 GONE = ("left", *OFF)
 
+LOST_ON_THE_WAY = re.compile(
+    r"\S+ got the request, but is no longer coordinator|no answer (from [^;]+ )?in time|the coordinator was lost"
+)
+"""A node answers like this when it has passed a request on, and does not know the outcome itself."""
 
 _IN_A_SENTENCE = {
     "left": "has left the cluster",

@@ -10,7 +10,7 @@ import secrets
 import sqlite3
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 
@@ -33,13 +33,14 @@ log = logging.getLogger(__name__)
 DATABASE = "state.db"
 LOCK = "lock"
 CHANGEOVER = "changeover"
+AUDIT = "audit"
 TRIAL = "trial"
 CHUNK = 65536
 """Bytes of a trial that are written at once."""
 SCHEMA_VERSION = 1
 
 OWN_NAMES = (
-    *(DATABASE, LOCK, CHANGEOVER),
+    *(DATABASE, LOCK, CHANGEOVER, AUDIT),
     *("disk-arbiter.lock", "explanations.db", "marks", "ocf", "resource-agents", "attributes"),
 )
 """What hamgr puts into a state directory."""
@@ -220,8 +221,7 @@ class StateStore:
 
     def history(self) -> tuple[PastFence, ...]:
         with self._as_store_error():
-            rows = self._db.execute("select fence from history order by number").fetchall()
-        return tuple(fence_from_json(text) for (text,) in rows)
+            return _history(self._db)
 
     def unhistoric(self) -> list[tuple[FenceRecord, float]]:
         """The fencings of an earlier life that never came into the history, with the time of day when they began."""
@@ -360,6 +360,16 @@ class StateStore:
     def close(self) -> None:
         self._db.close()
         os.close(self._lock)
+
+
+def _history(db: sqlite3.Connection) -> tuple[PastFence, ...]:
+    return tuple(fence_from_json(text) for (text,) in db.execute("select fence from history order by number"))
+
+
+def read_history(state_dir: Path) -> tuple[PastFence, ...]:
+    """Without the directory's lock, which would keep hamgrd from starting. Raises sqlite3.Error."""
+    with closing(sqlite3.connect(f"{(state_dir / DATABASE).absolute().as_uri()}?mode=ro", uri=True)) as db:
+        return _history(db)
 
 
 def initialise(state_dir: Path, cluster: str, node: str) -> None:

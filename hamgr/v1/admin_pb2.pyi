@@ -616,6 +616,138 @@ class FenceHistory(_message.Message):
     fences: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.PastFence]
     def __init__(self, fences: _Optional[_Iterable[_Union[_cluster_pb2.PastFence, _Mapping]]] = ...) -> None: ...
 
+class AuditEntry(_message.Message):
+    __slots__ = ("id", "revision", "time", "node", "incarnation", "who", "role", "address", "what", "result", "text", "ended", "repeats")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    TIME_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    INCARNATION_FIELD_NUMBER: _ClassVar[int]
+    WHO_FIELD_NUMBER: _ClassVar[int]
+    ROLE_FIELD_NUMBER: _ClassVar[int]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    WHAT_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    ENDED_FIELD_NUMBER: _ClassVar[int]
+    REPEATS_FIELD_NUMBER: _ClassVar[int]
+    id: int
+    revision: int
+    time: float
+    node: str
+    incarnation: int
+    who: str
+    role: str
+    address: str
+    what: str
+    result: str
+    text: str
+    ended: float
+    repeats: int
+    def __init__(self, id: _Optional[int] = ..., revision: _Optional[int] = ..., time: _Optional[float] = ..., node: _Optional[str] = ..., incarnation: _Optional[int] = ..., who: _Optional[str] = ..., role: _Optional[str] = ..., address: _Optional[str] = ..., what: _Optional[str] = ..., result: _Optional[str] = ..., text: _Optional[str] = ..., ended: _Optional[float] = ..., repeats: _Optional[int] = ...) -> None: ...
+
+class AuditRequest(_message.Message):
+    __slots__ = ("since", "until", "who", "node", "words", "results", "last")
+    SINCE_FIELD_NUMBER: _ClassVar[int]
+    UNTIL_FIELD_NUMBER: _ClassVar[int]
+    WHO_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    WORDS_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    LAST_FIELD_NUMBER: _ClassVar[int]
+    since: float
+    until: float
+    who: str
+    node: str
+    words: _containers.RepeatedScalarFieldContainer[str]
+    results: _containers.RepeatedScalarFieldContainer[str]
+    last: int
+    def __init__(self, since: _Optional[float] = ..., until: _Optional[float] = ..., who: _Optional[str] = ..., node: _Optional[str] = ..., words: _Optional[_Iterable[str]] = ..., results: _Optional[_Iterable[str]] = ..., last: _Optional[int] = ...) -> None: ...
+
+class AuditRecord(_message.Message):
+    __slots__ = ("entries", "earlier", "problem")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    EARLIER_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[AuditEntry]
+    earlier: int
+    problem: str
+    def __init__(self, entries: _Optional[_Iterable[_Union[AuditEntry, _Mapping]]] = ..., earlier: _Optional[int] = ..., problem: _Optional[str] = ...) -> None: ...
+
+class AuditRange(_message.Message):
+    __slots__ = ("low", "high", "checksum")
+    LOW_FIELD_NUMBER: _ClassVar[int]
+    HIGH_FIELD_NUMBER: _ClassVar[int]
+    CHECKSUM_FIELD_NUMBER: _ClassVar[int]
+    low: int
+    high: int
+    checksum: int
+    def __init__(self, low: _Optional[int] = ..., high: _Optional[int] = ..., checksum: _Optional[int] = ...) -> None: ...
+
+class AuditDifference(_message.Message):
+    __slots__ = ("entries", "middle")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    MIDDLE_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[AuditEntry]
+    middle: int
+    def __init__(self, entries: _Optional[_Iterable[_Union[AuditEntry, _Mapping]]] = ..., middle: _Optional[int] = ...) -> None: ...
+
+class ReportRequest(_message.Message):
+    __slots__ = ("nodes", "lines")
+    NODES_FIELD_NUMBER: _ClassVar[int]
+    LINES_FIELD_NUMBER: _ClassVar[int]
+    nodes: _containers.RepeatedScalarFieldContainer[str]
+    lines: int
+    def __init__(self, nodes: _Optional[_Iterable[str]] = ..., lines: _Optional[int] = ...) -> None: ...
+
+class NodeReport(_message.Message):
+    __slots__ = ("node", "files", "left_out", "problem")
+    class FilesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class LeftOutEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    FILES_FIELD_NUMBER: _ClassVar[int]
+    LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    node: str
+    files: _containers.ScalarMap[str, str]
+    left_out: _containers.ScalarMap[str, str]
+    problem: str
+    def __init__(self, node: _Optional[str] = ..., files: _Optional[_Mapping[str, str]] = ..., left_out: _Optional[_Mapping[str, str]] = ..., problem: _Optional[str] = ...) -> None: ...
+
+class ReportPartRequest(_message.Message):
+    __slots__ = ("report", "lines", "brief", "offset")
+    REPORT_FIELD_NUMBER: _ClassVar[int]
+    LINES_FIELD_NUMBER: _ClassVar[int]
+    BRIEF_FIELD_NUMBER: _ClassVar[int]
+    OFFSET_FIELD_NUMBER: _ClassVar[int]
+    report: int
+    lines: int
+    brief: bool
+    offset: int
+    def __init__(self, report: _Optional[int] = ..., lines: _Optional[int] = ..., brief: _Optional[bool] = ..., offset: _Optional[int] = ...) -> None: ...
+
+class ReportPart(_message.Message):
+    __slots__ = ("size", "data", "problem")
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    size: int
+    data: bytes
+    problem: str
+    def __init__(self, size: _Optional[int] = ..., data: _Optional[bytes] = ..., problem: _Optional[str] = ...) -> None: ...
+
 class ConfirmRequest(_message.Message):
     __slots__ = ("name", "operator")
     NAME_FIELD_NUMBER: _ClassVar[int]

@@ -114,6 +114,16 @@ class AdminStub:
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.FenceHistoryRequest.SerializeToString,
                 response_deserializer=hamgr_dot_v1_dot_admin__pb2.FenceHistory.FromString,
                 _registered_method=True)
+        self.GetAudit = channel.unary_unary(
+                '/hamgr.v1.Admin/GetAudit',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.AuditRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.AuditRecord.FromString,
+                _registered_method=True)
+        self.GetReport = channel.unary_stream(
+                '/hamgr.v1.Admin/GetReport',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.ReportRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.NodeReport.FromString,
+                _registered_method=True)
         self.Confirm = channel.unary_unary(
                 '/hamgr.v1.Admin/Confirm',
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.ConfirmRequest.SerializeToString,
@@ -285,6 +295,18 @@ class AdminServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetAudit(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetReport(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def Confirm(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -451,6 +473,16 @@ def add_AdminServicer_to_server(servicer, server):
                     servicer.GetFenceHistory,
                     request_deserializer=hamgr_dot_v1_dot_admin__pb2.FenceHistoryRequest.FromString,
                     response_serializer=hamgr_dot_v1_dot_admin__pb2.FenceHistory.SerializeToString,
+            ),
+            'GetAudit': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetAudit,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.AuditRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.AuditRecord.SerializeToString,
+            ),
+            'GetReport': grpc.unary_stream_rpc_method_handler(
+                    servicer.GetReport,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.ReportRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.NodeReport.SerializeToString,
             ),
             'Confirm': grpc.unary_unary_rpc_method_handler(
                     servicer.Confirm,
@@ -955,6 +987,60 @@ class Admin:
             '/hamgr.v1.Admin/GetFenceHistory',
             hamgr_dot_v1_dot_admin__pb2.FenceHistoryRequest.SerializeToString,
             hamgr_dot_v1_dot_admin__pb2.FenceHistory.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetAudit(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/GetAudit',
+            hamgr_dot_v1_dot_admin__pb2.AuditRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.AuditRecord.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetReport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_stream(
+            request,
+            target,
+            '/hamgr.v1.Admin/GetReport',
+            hamgr_dot_v1_dot_admin__pb2.ReportRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.NodeReport.FromString,
             options,
             channel_credentials,
             insecure,

@@ -47,6 +47,8 @@ class AdminStub:
     Fence: _grpc.UnaryUnaryMultiCallable[_admin_pb2.FenceRequest, _admin_pb2.Answer]
     ConfirmFenced: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ConfirmFencedRequest, _admin_pb2.Answer]
     GetFenceHistory: _grpc.UnaryUnaryMultiCallable[_admin_pb2.FenceHistoryRequest, _admin_pb2.FenceHistory]
+    GetAudit: _grpc.UnaryUnaryMultiCallable[_admin_pb2.AuditRequest, _admin_pb2.AuditRecord]
+    GetReport: _grpc.UnaryStreamMultiCallable[_admin_pb2.ReportRequest, _admin_pb2.NodeReport]
     Confirm: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ConfirmRequest, _admin_pb2.Answer]
     Cleanup: _grpc.UnaryUnaryMultiCallable[_admin_pb2.CleanupRequest, _admin_pb2.Answer]
     Leave: _grpc.UnaryUnaryMultiCallable[_admin_pb2.LeaveRequest, _admin_pb2.Answer]
@@ -81,6 +83,8 @@ class AdminAsyncStub(AdminStub):
     Fence: _aio.UnaryUnaryMultiCallable[_admin_pb2.FenceRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     ConfirmFenced: _aio.UnaryUnaryMultiCallable[_admin_pb2.ConfirmFencedRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     GetFenceHistory: _aio.UnaryUnaryMultiCallable[_admin_pb2.FenceHistoryRequest, _admin_pb2.FenceHistory]  # type: ignore[assignment]
+    GetAudit: _aio.UnaryUnaryMultiCallable[_admin_pb2.AuditRequest, _admin_pb2.AuditRecord]  # type: ignore[assignment]
+    GetReport: _aio.UnaryStreamMultiCallable[_admin_pb2.ReportRequest, _admin_pb2.NodeReport]  # type: ignore[assignment]
     Confirm: _aio.UnaryUnaryMultiCallable[_admin_pb2.ConfirmRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     Cleanup: _aio.UnaryUnaryMultiCallable[_admin_pb2.CleanupRequest, _admin_pb2.Answer]  # type: ignore[assignment]
     Leave: _aio.UnaryUnaryMultiCallable[_admin_pb2.LeaveRequest, _admin_pb2.Answer]  # type: ignore[assignment]
@@ -208,6 +212,20 @@ class AdminServicer(metaclass=_abc_1.ABCMeta):
         request: _admin_pb2.FenceHistoryRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.FenceHistory, _abc.Awaitable[_admin_pb2.FenceHistory]]: ...
+
+    @_abc_1.abstractmethod
+    def GetAudit(
+        self,
+        request: _admin_pb2.AuditRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.AuditRecord, _abc.Awaitable[_admin_pb2.AuditRecord]]: ...
+
+    @_abc_1.abstractmethod
+    def GetReport(
+        self,
+        request: _admin_pb2.ReportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_admin_pb2.NodeReport], _abc.AsyncIterator[_admin_pb2.NodeReport]]: ...
 
     @_abc_1.abstractmethod
     def Confirm(

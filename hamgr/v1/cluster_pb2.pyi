@@ -546,14 +546,28 @@ class Inquiry(_message.Message):
     def __init__(self, request: _Optional[int] = ..., about: _Optional[str] = ..., groups: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class InquiryTold(_message.Message):
-    __slots__ = ("request", "card", "problem")
+    __slots__ = ("request", "card", "problem", "parcel")
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     CARD_FIELD_NUMBER: _ClassVar[int]
     PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    PARCEL_FIELD_NUMBER: _ClassVar[int]
     request: int
     card: bytes
     problem: str
-    def __init__(self, request: _Optional[int] = ..., card: _Optional[bytes] = ..., problem: _Optional[str] = ...) -> None: ...
+    parcel: Parcel
+    def __init__(self, request: _Optional[int] = ..., card: _Optional[bytes] = ..., problem: _Optional[str] = ..., parcel: _Optional[_Union[Parcel, _Mapping]] = ...) -> None: ...
+
+class Parcel(_message.Message):
+    __slots__ = ("topic", "data", "question", "answers")
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    DATA_FIELD_NUMBER: _ClassVar[int]
+    QUESTION_FIELD_NUMBER: _ClassVar[int]
+    ANSWERS_FIELD_NUMBER: _ClassVar[int]
+    topic: str
+    data: bytes
+    question: int
+    answers: int
+    def __init__(self, topic: _Optional[str] = ..., data: _Optional[bytes] = ..., question: _Optional[int] = ..., answers: _Optional[int] = ...) -> None: ...
 
 class DrbdOutdate(_message.Message):
     __slots__ = ("request", "resource")

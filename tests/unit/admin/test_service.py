@@ -117,8 +117,9 @@ class NoAddresses:
 
 
 HANDLERS = Handlers(
-    Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover(), NoAddresses()
-)
+    Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover(), NoAddresses(),
+    audit=None, report=None,
+)  # fmt: skip
 
 
 @pytest.fixture

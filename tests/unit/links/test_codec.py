@@ -70,6 +70,7 @@ BODIES: list[core.Body] = [
     core.FenceTrialAsked(3, "bmc-b"),
     core.Inquiry(4, "explain", ("web",)),
     core.InquiryTold(4, b"\x78\x9c", "b is not the coordinator"),
+    core.Parcel("audit", b"\0data", 3, 4),
     core.FenceTrialTold(3, b"\0card"),
     core.FenceTrialTold(4, problem="it is at work"),
     core.DrbdOutdate(3, "r0"),
