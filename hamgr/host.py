@@ -171,6 +171,7 @@ class Host:
         self._tasks: set[asyncio.Task[None]] = set()
         self._unready: dict[str, dict[str, tuple[str, bool]]] = {}
         self.alert_faults: Callable[[], tuple[str, ...]] = tuple
+        self.port_warnings: Callable[[], tuple[str, ...]] = tuple
         self.with_readiness: Callable[[Status], Status] = lambda found: found
         """Adds what somebody should mend on each node."""
         self.link_warnings: Callable[[], tuple[str, ...]] = tuple
@@ -435,7 +436,7 @@ class Host:
     def status(self) -> Status:
         found = self.node.status(self._clock())
         guard = self._world.guard.status() if self._world is not None and self._world.guard is not None else None
-        warnings = (*self.link_warnings(), *found.warnings, *self.alert_faults())
+        warnings = (*self.link_warnings(), *found.warnings, *self.alert_faults(), *self.port_warnings())
         return replace(self.with_readiness(found), devices=self.fence_devices(), warnings=warnings, guard=guard)
 
     def balance(self, scope: tuple[str, ...]) -> Balance | None:

@@ -125,7 +125,11 @@ class Subscription:
         self._log._forget(self)
 
 
+def loss(count: int, before: int) -> Announce:
+    text = f"this watcher was too slow: {count} events before number {before} were dropped"
+    return Announce(Kind.WARNING, text, facts={"dropped": str(count)})
+
+
 def _note_of_loss(count: int, following: LoggedEvent) -> LoggedEvent:
-    text = f"this watcher was too slow: {count} events before number {following.number} were dropped"
-    note = Announce(Kind.WARNING, text, facts={"dropped": str(count)})
+    note = loss(count, following.number)
     return LoggedEvent(following.number - 1, following.time, following.monotonic, following.reporter, note)

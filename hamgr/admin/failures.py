@@ -21,6 +21,7 @@ class Reason(enum.Enum):
     UNKNOWN_METHOD = "unknown-method", StatusCode.UNIMPLEMENTED
     BAD_REQUEST = "bad-request", StatusCode.INVALID_ARGUMENT
     BUSY = "busy", StatusCode.RESOURCE_EXHAUSTED
+    NOT_SERVING = "not-serving", StatusCode.UNAVAILABLE
 
 
 class CallFailed(Exception):

@@ -25,7 +25,7 @@ def worded(warnings: Iterable[ConfigWarning]) -> tuple[str, ...]:
 async def warnings_here(old: Config, new: Config, node: str) -> tuple[str, ...]:
     """Agents and systemd are slow to ask. Another process asks them, and only if their part of the file changes."""
     try:
-        if (old.groups, old.fence_devices, old.tls) == (new.groups, new.fence_devices, new.tls):
+        if (old.groups, old.fence_devices, old.tls, old.admin) == (new.groups, new.fence_devices, new.tls, new.admin):
             return worded(await asyncio.to_thread(local_warnings, new, node))
         command = [sys.executable, "-m", "hamgr.health.node_check", "pushed"]
         ended = await run_process(command, base64.b64encode(pickle.dumps((new, node))).decode(), PATIENCE)

@@ -78,7 +78,7 @@ def _issue(directory: Path, name: str, role: str | None, days: int) -> int:
     replace_file(files[1], private_pem(secret), 0o600)
     made = f"{files[0]}, {files[1]}: valid for {days} days"
     if not role:
-        print(f"{made}; copy them and ca.pem to {name}, to the paths in [tls]")
+        print(f"{made}; copy them and ca.pem to {name}, to the paths in [tls] or [admin]")
         return DONE
     print(f"{made}, role {role}, serial={certificate.serial_number:X}; give them and ca.pem to {name}")
     if old and old.not_valid_after_utc > datetime.now(UTC):

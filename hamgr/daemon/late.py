@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import functools
 import logging
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hamgr.admin.audit.recorder import Recorder
@@ -43,6 +44,7 @@ from hamgr.machine.realtime import enter
 from hamgr.resources.route.static_routes import KeptRoutes
 
 if TYPE_CHECKING:
+    from hamgr.admin.port.keeper import PortKeeper
     from hamgr.arbiter_session.disk import DiskSession
     from hamgr.health.checks import HealthChecks
 
@@ -116,6 +118,7 @@ class Late:
             self.inquiries, self.changeover, DescriptionHandler(config), self.audit, self.report,
         )  # fmt: skip
         self.admin = AdminServer(config.admin_socket, host, handlers, self.audit.change)
+        self.port = _admin_port(config, host, warn)
         listeners = (self.readiness, self.push, self.history, self.drbd, self.fences, self.changeover, self.inquiries)
         early.packet_handlers = [listener.takes for listener in (*listeners, parcels)]
 
@@ -130,6 +133,17 @@ class Late:
         found = self._links_handler.realtime = enter(config.realtime_priority, lock=config.realtime)
         asked_in_vain = config.realtime and not found.complete
         log.log(logging.WARNING if asked_in_vain else logging.INFO, "realtime: %s", found.detail)
+
+
+def _admin_port(config: Config, host: Host, warn: Callable[[str], None]) -> PortKeeper | None:
+    if config.admin is None or host.node.name not in config.admin.listen:
+        return None
+    from hamgr.admin.port.keeper import PortKeeper
+    from hamgr.admin.port.settings import Settings
+
+    port = PortKeeper(Settings(config.admin, host.node.name, config.spec.names, config.admin_socket), warn)
+    host.port_warnings = port.warnings
+    return port
 
 
 def _health_checks(config: Config, host: Host, health: Health) -> HealthChecks | None:

@@ -61,6 +61,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(lambda: late.alerts.start(early.host.events), late.alerts.close, Stage.OPERATORS),
         Part(late.arbiter.start, late.arbiter.close, Stage.STANDING) if late.arbiter else None,
         Part(late.admin.start, late.admin.close, Stage.OPERATORS),
+        Part(late.port.start, late.port.close, Stage.OPERATORS) if late.port else None,
         Part(early.links.follow_interfaces),  # loads pyroute2, which the routes need too
         Part(late.routes.start, late.routes.close, Stage.CHORES),
         Part(late.checks.start, late.checks.close, Stage.STANDING) if late.checks else None,

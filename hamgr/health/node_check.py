@@ -47,7 +47,7 @@ def warnings(config: Config, node: str) -> list[ConfigWarning]:
 
     return [
         *local_warnings(config, node),
-        *(ConfigWarning(config.path, *facts) for facts in _endings(config, node)),
+        *(ConfigWarning(config.path, *facts) for facts in (*_endings(config, node), *_admin_port(config, node))),
         *examine_warnings(config, node, RESOURCE_KINDS, unit_timeouts.daemons),
     ]
 
@@ -154,6 +154,13 @@ def _endings(config: Config, node: str) -> Iterator[tuple[str, str]]:
 
         if fault := ends_soon(config.tls, node, datetime.now(UTC)):
             yield "tls.certificate", fault
+
+
+def _admin_port(config: Config, node: str) -> Iterator[tuple[str, str]]:
+    if config.admin is not None:
+        from hamgr.health import admin_port
+
+        yield from admin_port.faults(config, node)
 
 
 def _units(config: Config, node: str) -> Iterator[tuple[str, str]]:

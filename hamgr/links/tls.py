@@ -93,6 +93,18 @@ def ends_soon(config: TlsConfig, node: str, now: datetime) -> str:
     return f"{config.certificate} expires {ends:%Y-%m-%d %H:%M} UTC: renew it with `hamgr tls issue`"
 
 
+def fingerprint(config: TlsConfig) -> object:
+    """It changes when one of the files does."""
+    found: list[tuple[int | None, ...]] = []
+    for path in (config.ca, config.certificate, config.key):
+        try:
+            status = path.stat()
+            found.append((status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns))
+        except OSError as error:
+            found.append((error.errno,))
+    return found
+
+
 def names_of(certificate: x509.Certificate) -> frozenset[str]:
     """Whom it names: its DNS names, or its common name when it has none (as gRPC's peer identities)."""
     try:
@@ -187,7 +199,8 @@ class Credentials:
     async def refresh(self) -> bool:
         """Look at the files again; True when there are new certificates. What can't be used changes nothing."""
         now = datetime.now(UTC)
-        seen = await asyncio.to_thread(self._fingerprint)  # a thread: the disk may hang, the heartbeats must not
+        # A thread: the disk may hang, the heartbeats must not.
+        seen = await asyncio.to_thread(fingerprint, self._config)
         # A file that is written just now may be broken for a moment: what can't be used is read again.
         if seen != self._seen or self.problem:
             self._seen = seen
@@ -216,16 +229,6 @@ class Credentials:
         log.info("link %s: certificate valid until %s UTC", self._link, f"{found.ends:%Y-%m-%d %H:%M}")
         self.current = found
         return True
-
-    def _fingerprint(self) -> object:
-        found: list[tuple[int | None, ...]] = []
-        for path in (self._config.ca, self._config.certificate, self._config.key):
-            try:
-                status = path.stat()
-                found.append((status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns))
-            except OSError as error:
-                found.append((error.errno,))
-        return found
 
     def _warn_of_end(self, now: datetime) -> None:
         """Once a day, in time for somebody to renew it, and when it comes."""

@@ -11,7 +11,7 @@ from typing import TypedDict
 from hamgr.cli.setup.dialogue import say
 from hamgr.cli.setup.errors import Failed
 from hamgr.cli.setup.progress import Progress
-from hamgr.config.model import Config
+from hamgr.config.model import Config, TlsConfig
 
 LARGEST = 4 << 20
 """Bytes of all files together."""
@@ -34,13 +34,10 @@ Bundle = dict[str, File]
 def pack(config: Config, text: bytes, node: str, tls_dir: Path | None) -> Bundle:
     """text: of the configuration. This node's own certificates stay here. Raises Failed, OSError."""
     own = [config.path, config.arbiter.identity if config.arbiter else None]
-    own += [config.tls.certificate, config.tls.key] if config.tls else []
+    own += [path for files in _tls_files(config) for path in (files.certificate, files.key)]
     sources = {path: path for path in _named(config) if path.is_absolute() and path.is_file() and path not in own}
     sources[config.key_file] = config.key_file
-    if config.tls and tls_dir:
-        sources |= {config.tls.certificate: tls_dir / f"{node}.pem", config.tls.key: tls_dir / f"{node}.key"}
-    elif config.tls:
-        say(f"{node} needs its own {config.tls.certificate} and {config.tls.key}. Put them there, or use --tls-dir.")
+    sources |= _certificates(config, node, tls_dir)
     sizes = {source: source.stat().st_size for source in sources.values()}
     if len(text) + sum(sizes.values()) > LARGEST:
         raise Failed(f"{max(sizes, key=sizes.__getitem__)} is too large: setup copies {LARGEST >> 20} MiB at most")
@@ -71,9 +68,27 @@ def _file(content: bytes, source: Path) -> File:
     return {"content": base64.b64encode(content).decode(), "mode": mode}
 
 
+def _tls_files(config: Config) -> list[TlsConfig]:
+    return [files for files in (config.tls, config.admin.tls if config.admin else None) if files]
+
+
+def _certificates(config: Config, node: str, tls_dir: Path | None) -> dict[Path, Path]:
+    """Path there -> file here. tls_dir has one pair for a node: that of [tls], or else that of [admin]."""
+    if not (every := _tls_files(config)):
+        return {}
+    first, last = every[0], every[-1]
+    if config.admin and node not in config.admin.listen:
+        say(f"{node} opens no admin port until you add it to admin.listen, and run `hamgr config push`.")
+    if last.certificate != first.certificate:
+        say(f"The admin port of {node} stays closed until you put its own {last.certificate} and {last.key} there.")
+    if tls_dir:
+        return {first.certificate: tls_dir / f"{node}.pem", first.key: tls_dir / f"{node}.key"}
+    say(f"{node} needs its own {first.certificate} and {first.key}. Put them there, or use --tls-dir.")
+    return {}
+
+
 def _named(config: Config) -> Iterator[Path]:
-    if config.tls:
-        yield config.tls.ca
+    yield from (files.ca for files in _tls_files(config))
     for device in config.fence_devices:
         for name, value in device.options.items():
             if name.endswith(_FENCE_FILES) and name not in _WRITTEN_BY_AGENTS:

@@ -24,7 +24,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     option("--port", type=number(1, 65535), default=PORT, help=f"the TCP port on which setup waits ({PORT})")
     option("--valid", default="1h", metavar="TIME", help="how long setup waits, and the token is valid (1h)")
     option("--token-file", type=Path, metavar="FILE", help="write the token to this file, and do not print it")
-    option("--tls-dir", type=Path, metavar="DIR", help="with [tls]: has NODE.pem and NODE.key of each invited node")
+    option("--tls-dir", type=Path, metavar="DIR", help="with [tls] or [admin]: has NODE.pem and NODE.key")
 
     answer = parser.add_argument_group("answers to the questions").add_argument
     answer("--cluster", metavar="NAME", help="the name of the cluster (cluster)")

@@ -399,7 +399,7 @@ def test_hamgr_tls_never_replaces_an_authority_and_tells_wrong_words(tmp_path: P
     again = hamgr_tls("ca", tmp_path)
     assert (again.returncode, "File exists" in again.stderr) == (1, True)
     assert (tmp_path / "ca.pem").read_bytes() == before
-    for words, told in ((("issue", tmp_path), "issue DIRECTORY NODE"), (("issue", tmp_path, "../x"), "found node")):
+    for words, told in ((("issue", tmp_path), "issue DIRECTORY NAME"), (("issue", tmp_path, "../x"), "found node")):
         done = hamgr_tls(*words)
         assert done.returncode == 2
         assert told in done.stderr
