@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import ExitStack
 from functools import partial
 from typing import Any
 from urllib.parse import unquote
@@ -18,7 +19,7 @@ from hamgr.admin import roles
 from hamgr.admin.calls import SERVICE
 from hamgr.admin.failures import CallFailed, Reason
 from hamgr.admin.port.feed import Feed
-from hamgr.admin.port.pacing import Allowance, SharedReads, Slots, Turns
+from hamgr.admin.port.pacing import Allowance, SharedReads, Slots, Turns, detached
 from hamgr.admin.port.people import Person, person_of
 from hamgr.admin.port.settings import Settings
 from hamgr.admin.port.standard import StandardServices
@@ -110,8 +111,10 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[type-arg]
             await _while_valid(person, self._follow(request.past, context))
         elif method in self._shared:
             await _while_valid(person, self._read(caller, method, request.SerializeToString(), context))
-        elif roles.changes(method):  # a change that has begun gets its answer
+        elif method == "StageConfig":  # the one change that ends when its caller hangs up
             await self._pass_on(caller, method, request.SerializeToString(), context)
+        elif roles.changes(method):
+            await self._change(caller, method, request.SerializeToString(), context)
         else:
             await _while_valid(person, self._pass_on(caller, method, request.SerializeToString(), context))
 
@@ -141,6 +144,17 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[type-arg]
             with self._upstream.call(caller, method, request, LONGEST_CALL) as call:
                 async for answer in call:
                     await context.write(answer)
+
+    async def _change(self, caller: Caller, method: str, request: bytes, context: Any) -> None:
+        """hamgrd finishes a change whose caller hangs up, so the change keeps its slot until then."""
+        with ExitStack() as slot:
+            slot.enter_context(self._requests[caller.role].one())
+            await self._turns[caller.role].wait()
+            change = detached(self._upstream.read(method, request, LONGEST_CALL, caller))
+            kept = slot.pop_all()
+            change.add_done_callback(lambda _: kept.close())
+        for answer in await asyncio.shield(change):
+            await context.write(answer)
 
     def _serving(self) -> bool:
         return self._upstream.answers and not self.closing

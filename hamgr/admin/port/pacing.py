@@ -18,6 +18,17 @@ REST_FACTOR = 9
 DIFFERENT_READS = 64
 """Of one method, that may wait at a time."""
 
+_detached: set[asyncio.Future[list[bytes]]] = set()
+
+
+def detached(call: Awaitable[list[bytes]]) -> asyncio.Future[list[bytes]]:
+    """Runs a call to its end. Its clients may have left by then, so nobody has to look at its failure."""
+    task = asyncio.ensure_future(call)
+    _detached.add(task)
+    task.add_done_callback(_detached.discard)
+    task.add_done_callback(lambda _: task.cancelled() or task.exception())
+    return task
+
 
 class Slots:
     """Refuses what exceeds a limit."""
@@ -62,14 +73,13 @@ class SharedReads:
     def __init__(self, read: Callable[[bytes], Awaitable[list[bytes]]]) -> None:
         self._read = read
         self._turn = asyncio.Lock()
-        self._waiting: dict[bytes, asyncio.Task[list[bytes]]] = {}
+        self._waiting: dict[bytes, asyncio.Future[list[bytes]]] = {}
 
     async def read(self, request: bytes) -> list[bytes]:
         if request not in self._waiting:
             if len(self._waiting) >= DIFFERENT_READS:
                 raise CallFailed(Reason.BUSY, f"{DIFFERENT_READS} such requests are waiting already; try again later")
-            task = self._waiting[request] = asyncio.create_task(self._in_turn(request))
-            task.add_done_callback(lambda _: task.cancelled() or task.exception())  # all clients may have left
+            self._waiting[request] = detached(self._in_turn(request))
         return await asyncio.shield(self._waiting[request])
 
     async def _in_turn(self, request: bytes) -> list[bytes]:

@@ -38,9 +38,11 @@ class Upstream:
         finally:
             call.cancel()
 
-    async def read(self, method: str, request: bytes, timeout: float | None = None) -> list[bytes]:
-        """Raises grpc.RpcError."""
-        with self.call(ANY_VIEWER, method, request, timeout) as call:
+    async def read(
+        self, method: str, request: bytes, timeout: float | None = None, caller: Caller = ANY_VIEWER
+    ) -> list[bytes]:
+        """All answers of a call. Raises grpc.RpcError."""
+        with self.call(caller, method, request, timeout) as call:
             return [answer async for answer in call]
 
     async def probe(self) -> None:

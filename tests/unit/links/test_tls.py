@@ -17,8 +17,11 @@ from typing import Any
 import grpc
 import pytest
 from certificates import Issued, files, issue, put
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from test_stream import DEADLINE, KEYS, End, lan, running
 
+from hamgr.cli.main import main
 from hamgr.config.model import LinkConfig, TlsConfig
 from hamgr.core.messages import Heartbeat, Packet
 from hamgr.links.codec import Codec, RejectReason
@@ -403,3 +406,47 @@ def test_hamgr_tls_never_replaces_an_authority_and_tells_wrong_words(tmp_path: P
         done = hamgr_tls(*words)
         assert done.returncode == 2
         assert told in done.stderr
+
+
+def test_hamgr_tls_keeps_people_nodes_and_the_authority_apart(tmp_path: Path) -> None:
+    main(["tls", "ca", str(tmp_path)])
+    wishes = (
+        "a",
+        "a --role admin",
+        "bob@example.org --role viewer",
+        "eve --role admin",
+        "eve",
+        "ca",
+        "../x --role admin",
+    )
+    assert [main(["tls", "issue", str(tmp_path), *wish.split()]) for wish in wishes] == [0, 1, 0, 0, 1, 2, 2]
+
+
+async def test_a_person_with_a_nodes_name_is_neither_that_node_nor_a_server(tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_bytes(AUTHORITY.pem)
+    (tmp_path / "ca.key").write_bytes(AUTHORITY.key_pem)
+    assert main(["tls", "issue", str(tmp_path), "b", "--role", "admin"]) == 0
+    own = TlsConfig(tmp_path / "ca.pem", tmp_path / "b.pem", tmp_path / "b.key")
+    pem, key = own.certificate.read_bytes(), own.key.read_bytes()
+    with pytest.raises(TlsError, match="a person's certificate"):
+        read_certificates(own, "b", datetime.now(UTC))
+
+    link, person = lan(), Issued(x509.load_pem_x509_certificate(pem), load_pem_private_key(key, None))
+    async with running(a := end(tmp_path, "a", link)), dialled(link, person) as call:
+        with pytest.raises(grpc.aio.AioRpcError, match="other-speaker"):
+            await said(call, "b")
+        assert credentials(a).speakers(["b"], pem) == set()
+
+    server = grpc.aio.server()
+    port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(key, pem)]))
+    await server.start()
+    trust, options = (
+        grpc.ssl_channel_credentials(AUTHORITY.pem),
+        [*CHANNEL_OPTIONS, ("grpc.ssl_target_name_override", "b")],
+    )
+    try:
+        async with grpc.aio.secure_channel(f"127.0.0.1:{port}", trust, options) as channel:
+            with pytest.raises(grpc.aio.AioRpcError, match="CERTIFICATE_VERIFY_FAILED"):
+                await channel.unary_unary("/any/call")(b"")
+    finally:
+        await server.stop(None)

@@ -43,6 +43,11 @@ def test_own_keys_and_data_stay_here(config: Config, tmp_path: Path) -> None:
     assert content_of(pack(config, b"", "b", tmp_path), tmp_path / "etc/own.key") == b"b.key"
 
 
+def test_the_admin_ports_files_travel_as_those_of_the_links(config: Config, tmp_path: Path) -> None:
+    config.path.write_text(config.path.read_text().replace("tls = {", 'admin = { listen = "0.0.0.0",'))
+    test_own_keys_and_data_stay_here(load(config.path, RESOURCE_KINDS), tmp_path)
+
+
 def test_files_keep_their_modes_and_overwrite_nothing(config: Config, tmp_path: Path) -> None:
     script = tmp_path / "etc/script"
     script.chmod(0o700)
