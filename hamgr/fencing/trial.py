@@ -9,7 +9,7 @@ import stat
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from hamgr.config import known_agents
 from hamgr.config.model import Config, FenceDeviceConfig
@@ -19,9 +19,11 @@ from hamgr.fencing.calls import METADATA_TIMEOUT
 from hamgr.fencing.metadata import parse
 from hamgr.fencing.parameters import problems
 from hamgr.fencing.process import AgentNotRun
-from hamgr.fencing.runner import Answer, FenceRunner
 from hamgr.machine.agent_xml import MetadataError
 from hamgr.machine.text import read_password, readable_mode
+
+if TYPE_CHECKING:  # hamgr-client shows trials, and lacks the libraries of the runner
+    from hamgr.fencing.runner import Answer, FenceRunner
 
 CHECKS = ("agent", "secrets", "metadata", "answers", "status", "plug", "time")
 """What is looked at, in this order; a check that needs an earlier one is skipped when that failed."""

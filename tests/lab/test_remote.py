@@ -1,0 +1,194 @@
+"""The administrator sits on the client machine: every command by each role, bad certificates, a dying coordinator."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from clusters import runs
+from scripted_nodes import issue
+
+from hamgr.lab.lab import Lab
+from hamgr.lab.plan import node_address
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+
+PATIENCE = 60
+ROLES = ("viewer", "operator", "admin")
+
+GROUPS = """
+[group.web]
+nodes = ["a", "b", "c"]
+[[group.web.resource]]
+kind = "lsb"
+script = "@LAB@/service"
+start_timeout = "100s"
+
+[alert.note]
+program = "/bin/true"
+"""
+SERVICE = """#!/bin/sh
+case "$1" in
+start) while [ -e @LAB@/hold ]; do touch @LAB@/held; sleep 0.1; done; touch /run/web ;;
+stop) rm -f /run/web ;;
+status) [ -e /run/web ] || exit 3 ;;
+esac
+"""
+
+# One process runs all command lines, because a hundred starts of Python would be most of the test.
+SHELL = """
+import contextlib, io, json, sys
+from hamgr.cli.fences.main import main as fence_test
+from hamgr.cli.main import main as hamgr
+for line in sys.stdin:
+    words, output = line.split(), io.StringIO()
+    with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+        code = fence_test(words[1:]) if words[0] == "fence-test" else hamgr(words)
+    print(json.dumps([code, output.getvalue()]), flush=True)
+"""
+
+# The least role, the command, and its exit code and words for that role and those above it.
+COMMANDS = (
+    ("viewer", "status", 0, "(coordinator)"),
+    ("viewer", "explain web", 0, "web  started on a"),
+    ("viewer", "links --via c", 0, "c: "),
+    ("viewer", "watch --past 1000 --no-follow", 0, "coordinator"),
+    ("viewer", "quorum", 0, "Expected votes:  3"),
+    ("viewer", "fence history", 0, "no fencing is known"),
+    ("viewer", "key list --via b", 0, "as loaded on b"),
+    ("viewer", "rebalance --dry-run", 0, "nothing to move"),
+    ("viewer", "arbiter accept --yes", 1, "no arbiter answers"),
+    ("viewer", "quorum override --yes --via c", 1, "c is a part of a quorum"),
+    ("operator", "standby c", 0, "standby"),
+    ("operator", "online c", 0, "c "),
+    ("operator", "takeover web --node b", 0, "on b"),
+    ("operator", "release web", 0, "web"),
+    ("operator", "cleanup web --node b", 0, "forgotten"),
+    ("operator", "confirm", 1, "waits"),
+    ("operator", "maintenance on", 0, "maintenance"),
+    ("operator", "maintenance off", 0, "maintenance"),
+    ("operator", "alert test --via b", 0, "from b"),
+    ("operator", "fence-test", 0, "bmc-c"),
+    ("admin", "key reload --via b", 0, "reloaded"),
+    ("admin", "fence z", 1, "'z'"),
+    ("admin", "fence ack c --yes", 1, "refused: c "),
+    ("admin", "config withdraw", 1, "push"),
+    ("admin", "config undo", 1, "no push to undo"),
+    ("admin", "config pull lab.toml", 0, "running configuration"),
+    ("admin", "config push lab.toml --check", 0, "every node would take it"),
+    ("admin", "node remove c --check", 0, "-[node.c]"),
+)
+
+
+class Desk:
+    """The client machine. Each role is logged in under its own name."""
+
+    def __init__(self, lab: Lab, shell: subprocess.Popen[str]) -> None:
+        self.lab, self._shell = lab, shell
+
+    def type(self, line: str) -> None:
+        print(line, file=self._shell.stdin, flush=True)
+
+    def result(self) -> tuple[int, str]:
+        return json.loads(self._shell.stdout.readline())
+
+    def run(self, line: str, code: int = 0, words: str = "") -> str:
+        self.type(line)
+        found, output = self.result()
+        assert (found, words in output) == (code, True), f"{line}\n{output}"
+        return output
+
+    def by_each_role(self, least: str, line: str, code: int, words: str) -> None:
+        for role in ROLES:
+            allowed = ROLES.index(role) >= ROLES.index(least)
+            self.run(f"{line} --cluster {role}", *((code, words) if allowed else (1, f"needs the role {least}")))
+
+    def settle(self) -> None:
+        def settled(node: str) -> bool:
+            status = self.lab.status(node)
+            heard = [one for one in status["nodes"] if one["state"] in ("self", "online")]
+            return len(heard) == 3 and status["quorate"] and not status["pushing"]
+
+        self.lab.wait(lambda: all(map(settled, "abc")) and runs(self.lab, web="a")(), PATIENCE, "a whole cluster")
+
+
+@contextmanager
+def started(lab: Lab, *command: str) -> Iterator[subprocess.Popen[str]]:
+    """The process ends with the lab."""
+    home = lab.layout.disk("client")
+    words = lab.client.command(["env", "-C", str(home), f"XDG_CONFIG_HOME={home}", *command])
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+@pytest.fixture
+def desk(lab: Callable[..., Lab]) -> Iterator[Desk]:
+    times = {"deadtime": "3s", "lease": "8s", "initdead": "60s"}
+    service = {"groups": GROUPS, "scripts": {"service": SERVICE}}
+    cluster = lab(nodes=3, arbiter=False, admin=True, own_file=True, **service, **times)
+    with started(cluster, sys.executable, "-c", SHELL) as shell:
+        desk = Desk(cluster, shell)
+        desk.settle()
+        for role, node in zip(ROLES, "abc", strict=True):
+            desk.run(f"login {node_address(node, 'lan')} {role}.pem --name {role}", 0, f"role {role}")
+        yield desk
+
+
+def test_each_role_runs_its_commands_and_no_others(desk: Desk) -> None:
+    for row in COMMANDS:
+        desk.by_each_role(*row)
+    desk.settle()
+    files = [desk.lab.layout.disk(node) / "hamgr.toml" for node in "abc"]
+    before = files[0].read_text()
+    addresses = " ".join(f"--address {link}={node_address('d', link)}" for link in ("lan", "ha"))
+    desk.by_each_role("admin", f"node add d {addresses} --fence fence_hamgr_null", 0, "d is added")
+    assert all("[node.d]" in file.read_text() for file in files)
+    desk.settle()
+    desk.by_each_role("admin", "config undo", 0, "every node runs it")
+    assert [file.read_text() for file in files] == [before] * 3
+    desk.settle()
+    coordinator = desk.lab.status("a")["coordinator"]
+    desk.by_each_role("admin", f"fence-test --live {coordinator} --yes", 0, "no group had two owners")
+    assert not desk.lab.node(coordinator).is_on
+
+
+def test_bad_certificates_and_a_coordinator_that_dies_in_a_request(desk: Desk, tmp_path: Path) -> None:
+    lab = desk.lab
+    stored = lab.layout.disk("client") / "hamgr/clusters/admin/user.pem"
+    for certificate, words in (
+        (issue(lab.layout.tls, "old", "--role=admin", days=-0.5), "expired on"),
+        (issue(tmp_path, "admin", "--role=admin"), "is from another authority"),
+        (lab.layout.disk("a") / "node.pem", "no role"),
+    ):
+        for suffix in (".pem", ".key"):
+            shutil.copy(certificate.with_suffix(suffix), stored.with_suffix(suffix))
+        desk.run("--cluster admin maintenance on", 1, words)
+    stored.unlink()
+    desk.run("--cluster admin maintenance on", 1, "your certificate is missing")
+    assert not lab.status("a")["maintenance"]
+
+    coordinator = lab.status("a")["coordinator"]
+    target = "c" if coordinator == "b" else "b"
+    with started(lab, "hamgr", "--cluster=viewer", "watch", "--past=1", "--json") as watch:
+        kinds = (json.loads(line)["kind"] for line in watch.stdout)
+        next(kinds)
+        (lab.layout.directory / "hold").touch()
+        desk.type(f"--cluster operator takeover web --node {target} --json")
+        lab.wait((lab.layout.directory / "held").exists, PATIENCE, "the move to be half done")
+        lab.node(coordinator).power_off()
+        (lab.layout.directory / "hold").unlink()
+        code, output = desk.result()
+        assert (code, '"unknown": true' in output, "hamgr --cluster operator status" in output) == (1, True, True)
+        assert "watch-gap" in kinds
+        assert "node-dead" in kinds
+    lab.wait(lambda: lab.status(target)["coordinator"] not in ("", coordinator), PATIENCE, "a new coordinator")
+    desk.run("--cluster viewer status", 0, f"node {coordinator} is ")
