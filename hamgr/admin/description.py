@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import ipaddress
 
 from hamgr import __version__
 from hamgr.admin.roles import Caller
 from hamgr.config.addresses import with_port
+from hamgr.config.change.switch_config import previous_of
 from hamgr.config.model import Config
 from hamgr.core.status import Status
+from hamgr.machine.text import read_bytes
 from hamgr.v1 import admin_pb2 as pb
 
 
@@ -32,8 +35,13 @@ class DescriptionHandler:
             nodes=[pb.NodeEndpoints(name=node, endpoints=endpoints(config, node)) for node in config.spec.names],
         )
 
-    def config(self) -> pb.ConfigText:
-        return pb.ConfigText(text=self._config.text, digest=self._config.digest, path=str(self._config.path))
+    async def config(self) -> pb.ConfigText:
+        config = self._config
+        try:
+            previous = await asyncio.to_thread(read_bytes, previous_of(config.path))
+        except OSError:
+            previous = b""
+        return pb.ConfigText(text=config.text, digest=config.digest, path=str(config.path), previous=previous)
 
     def with_addresses(self, status: pb.ClusterStatus) -> pb.ClusterStatus:
         for group in status.groups:

@@ -105,7 +105,7 @@ class Service(admin_pb2_grpc.AdminServicer):
         return self._handlers.description.describe(self._host.status(), caller_of(request, context))
 
     async def GetConfig(self, request: pb.ConfigRequest, context: Any) -> pb.ConfigText:
-        return self._handlers.description.config()
+        return await self._handlers.description.config()
 
     async def TestFences(self, request: pb.TestFencesRequest, context: Any) -> AsyncIterator[pb.FenceTrial]:
         async for tried in self._handlers.fences.try_all():

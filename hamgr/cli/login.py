@@ -44,7 +44,7 @@ def _refuse_another(new: logins.Login) -> None:
         same_authority = read_pem(old.ca) == read_pem(new.ca)
     except (LoginError, OSError):
         return  # there is none, or this login repairs it
-    shared = any(set(addresses) & set(old.nodes.get(node, ())) for node, addresses in new.nodes.items())
+    shared = any(set(addresses) <= set(old.nodes.get(node, ())) for node, addresses in new.nodes.items())
     if not (same_authority and shared and old.cluster == new.cluster):
         raise LoginError(
             f"the name {new.name} is taken by a cluster with another name, authority or addresses."

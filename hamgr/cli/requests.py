@@ -12,9 +12,9 @@ from hamgr.machine import typed_name
 
 
 def standby(args: argparse.Namespace) -> int:
-    node, groups = _node_and_selection(args.words)
     if args.command == "online":
-        return _send(args, lambda client: client.online(_named(args, node, "NODE")))
+        return _send(args, lambda client: client.online(_named(args, "".join(args.words), "NODE")))
+    node, groups = _node_and_selection(args.words)
     return _send(args, lambda client: client.standby(_named(args, node, "NODE"), groups=groups, force=args.force))
 
 

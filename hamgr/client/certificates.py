@@ -57,19 +57,26 @@ def context(login: Login, side: int = ssl.PROTOCOL_TLS_CLIENT) -> ssl.SSLContext
     """Shows the person's certificate, and accepts any name that the authority has signed. Raises CertificateError."""
     made = ssl.SSLContext(side)
     made.check_hostname, made.verify_mode = False, ssl.CERT_REQUIRED
-    # ssl takes a key only from a file, and the user's own file may be in a form that only `read_pem` accepts.
-    with tempfile.TemporaryFile(buffering=0) as both:
-        both.write(b"\n".join(_own(login)))
-        try:
-            made.load_cert_chain(f"/dev/fd/{both.fileno()}")
-        except ssl.SSLError:
-            text = f"{login.key} is not the key of {login.certificate}, or one of the two is damaged"
-            raise CertificateError(text) from None
+    try:
+        _load_own(made, login)
+    except ssl.SSLError:
+        raise CertificateError(f"{login.key} is not the key of {login.certificate}, or one is damaged") from None
     try:
         made.load_verify_locations(cadata=_authority(login).decode())
     except ssl.SSLError:
         raise CertificateError(f"the authority's certificate {login.ca} is damaged") from None
     return made
+
+
+def _load_own(into: ssl.SSLContext, login: Login) -> None:
+    cleaned = b"\n".join(_own(login))
+    try:
+        into.load_cert_chain(login.certificate, login.key)
+    except ssl.SSLError:
+        # An editor may have saved them in a form that only `read_pem` accepts, and ssl reads only files.
+        with tempfile.NamedTemporaryFile(buffering=0) as both:
+            both.write(cleaned)
+            into.load_cert_chain(both.name)
 
 
 def check(login: Login) -> float:

@@ -111,8 +111,8 @@ class NetworkRoute(Route):
         if node and node not in self._nodes:
             await self.choose()  # it may have been added since the login
             if node not in self._nodes:
-                known = ", ".join(self._nodes)
-                raise LoginError(f"no address of node {node} is known (known are {known}): see {self._file}")
+                known, file = ", ".join(self._nodes), file_of(self._login.name)
+                raise LoginError(f"no address of node {node} is known (known are {known}): see {file}")
         calls: dict[Connection, Any] = {}
         try:
             self._last[node] = await self._search(node, avoid, calls)
@@ -190,10 +190,6 @@ class NetworkRoute(Route):
         reasons = "; ".join(sorted(map(str, failures)))
         return NotAnswering(reasons if node else f"no node of {self._login.name} answers: {reasons}")
 
-    @property
-    def _file(self) -> Path:
-        return file_of(self._login.name)
-
 
 def endpoints_in(answer: pb.Description) -> dict[str, tuple[str, ...]]:
     """Of the nodes that have any."""
@@ -215,8 +211,8 @@ _CAUSES: tuple[tuple[str, type[ClientError], str], ...] = (
     ("certificate has expired", CertificateError, "has an expired certificate"),
     ("not yet valid", CertificateError, "has a certificate that is not valid yet (compare the clocks)"),
     ("certificate_verify_failed", CertificateError, "has a certificate from another authority"),
+    ("signature failure", CertificateError, "has a certificate from another authority"),
     ("hostname verification", CertificateError, "has a certificate for another name"),
-    ("peer name", CertificateError, "has a certificate for another name"),
 )
 """gRPC gives all of these one code. Only its text tells them apart."""
 

@@ -73,6 +73,8 @@ class AsyncWatch:
         try:
             await self._route.wire.finish(stream.initial_metadata())
             replies = await connection.collect("Watch", pb.WatchRequest(past=past), CONNECT_TIMEOUT)
+            if stream.done():
+                await self._route.wire.next_reply(stream)  # raises the reason, such as too many watchers
         except BaseException as error:
             stream.cancel()
             if isinstance(error, grpc.RpcError):
@@ -105,7 +107,8 @@ class AsyncWatch:
             return
         self._last = event
         self._ready.append(event)
-        if event.kind == "coordinator" and not self._node and self._connection.node not in ("", event.node):
+        deposed = event.kind == "quorum-lost" or (event.kind == "coordinator" and event.node != event.reporter)
+        if deposed and self._connection.node and not self._node:
             self._cancel()  # only the coordinator tells of its decisions, so we follow it
 
     async def _resume(self) -> None:
