@@ -34,8 +34,8 @@ _NETWORK_OPTIONS = (
     ("grpc.enable_http_proxy", 0),  # https_proxy is meant for the web
     ("grpc.service_config_disable_resolution", 1),  # a DNS record must not turn retries on
     ("grpc.min_reconnect_backoff_ms", int(CONNECT_TIMEOUT * 1000)),  # gRPC's name for the time-out of a connect
-    # A node without power closes no connection. hamgrd allows one ping in five seconds.
-    ("grpc.keepalive_time_ms", 6_000),
+    # A node without power closes no connection. hamgrd allows one ping a second.
+    ("grpc.keepalive_time_ms", 2_000),
     ("grpc.keepalive_timeout_ms", 4_000),
     ("grpc.http2.ping_timeout_ms", 4_000),
     ("grpc.http2.max_pings_without_data", 0),

@@ -15,7 +15,7 @@ from clusters import runs
 from scripted_nodes import issue
 
 from hamgr.lab.lab import Lab
-from hamgr.lab.plan import node_address
+from hamgr.lab.plan import ADMIN_PORT, node_address
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
@@ -116,6 +116,8 @@ class Desk:
             return len(heard) == 3 and status["quorate"] and not status["pushing"]
 
         self.lab.wait(lambda: all(map(settled, "abc")) and runs(self.lab, web="a")(), PATIENCE, "a whole cluster")
+        listens = ["ss", "-Hltn", f"sport = {ADMIN_PORT}"]
+        self.lab.wait(lambda: all(self.lab.node(one).exec(listens).stdout for one in "abc"), PATIENCE, "the ports")
 
 
 @contextmanager

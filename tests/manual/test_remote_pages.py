@@ -31,6 +31,8 @@ def site() -> Iterator[Machines]:
             for file in ("ca.pem", "node.pem", "node.key"):
                 node.write(f"/etc/hamgr/{file}", client.read(f"/root/{file.replace('node', node.name)}"), 0o600)
         start(site, configuration(arbiter=False, groups=ONLY_AN_ADDRESS + ADMIN))
+        for node in site.nodes:
+            node.run("until ss -Hltn sport = 5414 | grep -q .; do sleep 0.1; done")
         yield site
 
 
