@@ -52,10 +52,16 @@ for line in sys.stdin:
         code = fence_test(words[1:]) if words[0] == "fence-test" else hamgr(words)
     print(json.dumps([code, output.getvalue()]), flush=True)
 """
+WATCH = """
+from hamgr.cli.main import main
+from hamgr.client import routes
+routes.FIRST_GRACE = 60  # on a busy machine too, it must begin at the coordinator
+main("--cluster viewer watch --past 1 --json".split())
+"""
 
 # The least role, the command, and its exit code and words for that role and those above it.
 COMMANDS = (
-    ("viewer", "status", 0, "(coordinator)"),
+    ("viewer", "status", 0, "has quorum"),
     ("viewer", "explain web", 0, "web  started on a"),
     ("viewer", "links --via c", 0, "c: "),
     ("viewer", "watch --past 1000 --no-follow", 0, "coordinator"),
@@ -121,10 +127,10 @@ class Desk:
 
 
 @contextmanager
-def started(lab: Lab, *command: str) -> Iterator[subprocess.Popen[str]]:
+def started(lab: Lab, script: str) -> Iterator[subprocess.Popen[str]]:
     """The process ends with the lab."""
     home = lab.layout.disk("client")
-    words = lab.client.command(["env", "-C", str(home), f"XDG_CONFIG_HOME={home}", *command])
+    words = lab.client.command(["env", "-C", str(home), f"XDG_CONFIG_HOME={home}", sys.executable, "-c", script])
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield process
@@ -137,7 +143,7 @@ def desk(lab: Callable[..., Lab]) -> Iterator[Desk]:
     times = {"deadtime": "3s", "lease": "8s", "initdead": "60s"}
     service = {"groups": GROUPS, "scripts": {"service": SERVICE}}
     cluster = lab(nodes=3, arbiter=False, admin=True, own_file=True, **service, **times)
-    with started(cluster, sys.executable, "-c", SHELL) as shell:
+    with started(cluster, SHELL) as shell:
         desk = Desk(cluster, shell)
         desk.settle()
         for role, node in zip(ROLES, "abc", strict=True):
@@ -160,7 +166,7 @@ def test_each_role_runs_its_commands_and_no_others(desk: Desk) -> None:
     desk.settle()
     coordinator = desk.lab.status("a")["coordinator"]
     desk.by_each_role("admin", f"fence-test --live {coordinator} --yes", 0, "no group had two owners")
-    assert not desk.lab.node(coordinator).is_on
+    desk.run(f"--cluster viewer fence history {coordinator}", 0, "confirmed")
 
 
 def test_bad_certificates_and_a_coordinator_that_dies_in_a_request(desk: Desk, tmp_path: Path) -> None:
@@ -180,11 +186,11 @@ def test_bad_certificates_and_a_coordinator_that_dies_in_a_request(desk: Desk, t
 
     coordinator = lab.status("a")["coordinator"]
     target = "c" if coordinator == "b" else "b"
-    with started(lab, "hamgr", "--cluster=viewer", "watch", "--past=1", "--json") as watch:
+    with started(lab, WATCH) as watch:
         kinds = (json.loads(line)["kind"] for line in watch.stdout)
         next(kinds)
         (lab.layout.directory / "hold").touch()
-        desk.type(f"--cluster operator takeover web --node {target} --json")
+        desk.type(f"--cluster operator takeover web --node {target} --via {coordinator} --json")
         lab.wait((lab.layout.directory / "held").exists, PATIENCE, "the move to be half done")
         lab.node(coordinator).power_off()
         (lab.layout.directory / "hold").unlink()
