@@ -9,6 +9,7 @@ import sys
 from collections.abc import Mapping
 
 from hamgr.cli import target
+from hamgr.cli.audit_notes import run_noted
 from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage
 from hamgr.cli.parser import parser_for
 from hamgr.machine import arguments
@@ -39,8 +40,7 @@ def _run(args: argparse.Namespace, given: list[str], environment: Mapping[str, s
     try:
         remote = getattr(args, "remote_command", "") if args.remote else ""
         module, function = (remote or args.hamgr_command).split(":")
-        code: int = getattr(importlib.import_module(module), function)(args)
-        return code
+        return run_noted(getattr(importlib.import_module(module), function), args)
     except KeyboardInterrupt:
         if args.command in ("watch", "links"):  # Ctrl-C is their normal end
             return DONE

@@ -30,6 +30,7 @@ def parser_for(given: list[str]) -> arguments.Parser:
     target.add_options(parser)
     command = _Commands(parser)
     _add_questions(command)
+    _add_records(command)
     _add_requests(command)
     _add_upkeep(command)
     _add_logins(command)
@@ -77,6 +78,26 @@ def _add_questions(command: _Commands) -> None:
         help="start with the last N events (at most 1000)",
     )
     watch.add_argument("--no-follow", action="store_true", help="exit after the past events")
+
+
+def _add_records(command: _Commands) -> None:
+    audit = command("audit", "cli.audit:audit", "show who changed what, from where, and with which result")
+    audit.add_argument("words", nargs="*", metavar="WORD", help="only changes with these words, such as `fence b`")
+    audit.add_argument("--since", default="", metavar="TIME", help='an age such as 2h or 7d, or "2026-03-01 14:30"')
+    audit.add_argument("--until", default="", metavar="TIME", help="like --since, for the end")
+    audit.add_argument("--who", default="", metavar="NAME", help="only callers whose name contains this")
+    audit.add_argument("--asked", default="", metavar="NODE", help="only requests that this node received")
+    results = ("done", "refused", "failed", "denied", "running", "unknown")
+    audit.add_argument("--result", action="append", default=[], choices=results, help="only this result; repeatable")
+    amount = audit.add_mutually_exclusive_group().add_argument
+    text = "only the newest N entries (default: 50; all with --since or --json)"
+    amount("--last", type=arguments.number(1, 100_000), default=0, metavar="N", help=text)
+    amount("--all", action="store_true", help="show all entries that match")
+    report = command("report", "cli.report:report", "pack status, logs and configuration of all nodes, without secrets")
+    text = "a new .tar.gz file, or a directory for it (default: the current directory)"
+    report.add_argument("file", nargs="?", type=Path, default=Path(), metavar="FILE", help=text)
+    text = "lines of each log (default: 500, at most 5000)"
+    report.add_argument("--lines", type=arguments.number(1, 5000), default=0, metavar="N", help=text)
 
 
 def _add_requests(command: _Commands) -> None:

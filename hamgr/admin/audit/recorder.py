@@ -177,7 +177,7 @@ class Recorder:
         self._publish(entry)
 
     def _noted(self, entry: pb.AuditEntry) -> None:
-        entry.node = self._node  # a command may know only the host name
+        entry.node = self._node  # a command knows only the host name
         self._publish(entry)
 
     def _publish(self, entry: pb.AuditEntry) -> None:
