@@ -40,14 +40,13 @@ _URL = re.compile(r"(\w+://)(?:([^/?#]*)@)?([\w.-]+(?::\d+)?|\[[\w:.]+\](?::\d+)
 _WORD = re.compile(r"""[^\s"',;=&?]+""")
 
 _SHAPES = (
-    (r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*-----|\Z)", HIDDEN),
-    (r"(://)[^\s/]+@", rf"\1{HIDDEN}@"),
-    (r"""(https?://[^\s/?"']+[/?])[^\s"']*[^\s"':,.)]""", rf"\1{HIDDEN}"),
-    (r"\b(Bearer|Basic) [\w+/=.~-]{8,}", rf"\1 {HIDDEN}"),
-    (r"""(?i)((?:pass(?:word|wd|phrase)?|pwd|secret|token|community|api.?key)"? ?= ?)("[^"\n]*"|'[^'\n]*'|\S+)""",
-     rf"\1{HIDDEN}"),
-    (r"""(?i)((?:password|secret|token)": ?|--(?:password|secret|token) )("[^"\n]*"|\S+)""", rf"\1{HIDDEN}"),
-)  # fmt: skip
+    r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*-----|\Z))",
+    r"://([^\s/]+)@",
+    r"""https?://[^\s/?"']+[/?]([^\s"']*[^\s"':,.)])""",
+    r"\b(?:Bearer|Basic) ([\w+/=.~-]{8,})",
+    r"""(?i)(?:pass(?:word|wd|phrase)?|pwd|secret|token|community|api.?key) ?= ?("[^"\n]*"|'[^'\n]*'|\S+)""",
+    r"""(?i)(?:(?:password|secret|token)": ?|--(?:password|secret|token) )("[^"\n]*"|\S+)""",
+)
 """Secrets that no configuration names, such as those that a script prints."""
 
 
@@ -59,8 +58,8 @@ class Redaction:
         """The files with secrets that the values have named."""
         self._secrets: set[str] = set()
         self._guesses: set[str] = set()
-        self._public: set[str] = {"hamgrd"}
-        self._spellings: list[str] | None = None
+        self._public: set[str] = {"hamgrd", "password"}
+        self._spellings: set[str] | None = None
 
     def learn(self, config: Config) -> None:
         """For a configuration whose text is not at hand."""
@@ -169,25 +168,34 @@ class Redaction:
 
     def scrub(self, text: str) -> str:
         """The text without the hidden values, and without what looks like a secret."""
-        text = self.without_values(text)
-        for shape, instead in _SHAPES:
-            text = re.sub(shape, instead, text)
-        return text
-
-    def without_values(self, text: str) -> str:
+        # All are found before any is replaced, because they may overlap.
+        spans = [found.span(1) for shape in _SHAPES for found in re.finditer(shape, text)]
         for spelling in self._all_spellings():
-            if len(spelling) >= SHORTEST_GUESS:
-                text = text.replace(spelling, HIDDEN)
-            elif spelling in text:
-                text = re.sub(rf"(?<!\w){re.escape(spelling)}(?!\w)", HIDDEN, text)
-        return text
+            if spelling in text:
+                alone = "{}" if len(spelling) >= SHORTEST_GUESS else r"(?<!\w){}(?!\w)"
+                spans += [found.span() for found in re.finditer(alone.format(re.escape(spelling)), text)]
+        kept, done = [], 0
+        for start, end in sorted(spans):
+            if start >= done:
+                kept.append(text[done:start])
+            done = max(done, end)
+        return HIDDEN.join([*kept, text[done:]])
 
-    def _all_spellings(self) -> list[str]:
-        """The longest first, because one may hold another."""
+    def scrub_values(self, value: Any) -> Any:
+        """As `scrub`, for each text in tables and lists."""
+        match value:
+            case dict():
+                return {key: self.scrub_values(one) for key, one in value.items()}
+            case list():
+                return [self.scrub_values(one) for one in value]
+            case _:
+                return self.scrub(value) if isinstance(value, str) else value
+
+    def _all_spellings(self) -> set[str]:
         if self._spellings is None:
             guesses = {one for one in self._guesses - self._public if len(one) >= SHORTEST_GUESS}
             values = {one for one in guesses if not _is_harmless(one)} | {one for one in self._secrets if len(one) > 2}
-            self._spellings = sorted({one for value in values for one in _spellings(value)}, key=len, reverse=True)
+            self._spellings = {one for value in values for one in _spellings(value)}
         return self._spellings
 
 

@@ -55,12 +55,12 @@ def _leave_note(args: argparse.Namespace, what: str, began: float, result: str, 
 
     if (state_dir := used_state_dir(args)) is None:
         return
-    from hamgr.admin.audit.entries import LOCAL, LONGEST_NAME, LONGEST_WHAT, new_id, one_line
+    from hamgr.admin.audit.entries import LOCAL, LONGEST_NAME, LONGEST_WHAT, one_line
     from hamgr.admin.audit.files import AuditFiles
     from hamgr.client.calls import operator
     from hamgr.v1 import admin_pb2 as pb
 
-    entry = pb.AuditEntry(id=new_id(began), time=began, ended=time.time(), role="admin", address=LOCAL)
+    entry = pb.AuditEntry(time=began, ended=time.time(), role="admin", address=LOCAL)
     entry.who, entry.what = one_line(operator(), LONGEST_NAME), one_line(what, LONGEST_WHAT)
     entry.result, entry.text = result, text
     try:

@@ -50,3 +50,13 @@ def test_the_page_of_events_has_each_kind_with_its_level_and_its_alert() -> None
 @pytest.mark.manual("docs/troubleshooting.md")
 def test_the_commands_tell_what_happened(office: Machines, page: Reader) -> None:
     assert "hamgrd: a of cluster office is up" in page.run(office)
+
+
+@pytest.mark.manual("docs/audit.md")
+def test_another_node_knows_who_began_the_maintenance(office: Machines, page: Reader) -> None:
+    assert re.search(r"root@a +local +a +done +maintenance on", page.run(office))
+
+
+@pytest.mark.manual("docs/report.md")
+def test_a_report_has_the_journal_of_each_node(office: Machines, page: Reader) -> None:
+    assert {"a/journal.log", "b/journal.log", "b/status.txt"} <= set(page.run(office).split())

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from hamgr.admin.audit.entries import END
+from hamgr.admin.audit.entries import END, new_id
 from hamgr.machine.files import private_directory, replace_file
 from hamgr.state.store import AUDIT
 from hamgr.v1 import admin_pb2 as pb
@@ -55,7 +55,9 @@ class AuditFiles:
         replace_file(self.path, b"".join(map(_line, entries)))
 
     def leave_note(self, entry: pb.AuditEntry) -> None:
+        """The entry gets its id here."""
         self._prepare()
+        entry.id = new_id(entry.time, max((one.id for one in self.read() if one is not None), default=0))
         for old in self.notes()[: 1 - MOST_NOTES]:
             old.unlink(missing_ok=True)
         replace_file(self._directory / f"{entry.id:016x}.note", _line(entry))

@@ -43,12 +43,12 @@ class Sharing:
         clock = asyncio.get_running_loop().time
         due: dict[tuple[str, int], float] = {}
         while True:
+            await asyncio.sleep(LOOK)
             due = {life: due.get(life, 0.0) for life in self._parcels.heard().items()}
             for peer, life in [one for one, at in due.items() if at <= clock()]:
                 with suppress(DecodeError):
                     await self._fetch(peer)
                 due[peer, life] = clock() + REPEAT
-            await asyncio.sleep(LOOK)
 
     async def _fetch(self, peer: str) -> None:
         """Get what the peer has and this node lacks, the newest first."""

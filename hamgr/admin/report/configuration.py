@@ -29,7 +29,7 @@ _OLDER = ("previous", "running", "edited")
 _PUBLIC_WORDS = {"stonith_host": 2, "stonith": 2, "respawn": 2, "env": 0}
 """Directives of ha.cf of which only the first words are shown."""
 
-_PUBLIC_LINE = re.compile(r"\s*(#|\[[\w.\[\]-]+\s*$|(name|nodes?|kind|agent|unit|interface)\s*=)")
+_PUBLIC_LINE = re.compile(r"\s*(\[[\w.\[\]-]+\s*$|(name|nodes?|kind|agent|unit|interface)\s*=[^#=]*(#|$))")
 
 
 class Configuration:
@@ -37,6 +37,7 @@ class Configuration:
 
     def __init__(self, report: pb.NodeReport, redaction: Redaction) -> None:
         self._report, self._redaction = report, redaction
+        self._tables: dict[str, dict[str, Any]] = {}
 
     def add(self, job: Job) -> None:
         path = Path(job.config)
@@ -49,6 +50,8 @@ class Configuration:
             self._report.left_out[file] = "it holds secrets"
             for line in _text(Path(file)).splitlines():
                 self._secret_line(line)
+        for name, tables in self._tables.items():
+            self._report.files[name] = _HEAD + tomlkit.dumps(self._redaction.scrub_values(tables))
 
     def _check(self, path: Path, node: str) -> bool:
         try:
@@ -74,10 +77,8 @@ class Configuration:
     def _toml(self, path: Path, running: bytes, is_valid: bool) -> None:
         if running:
             self._show("hamgr.toml", _tables(running, path))
-        with suppress(ConfigError):
-            if toml_text.read(path) == running:
-                is_valid, running = True, b""
-        self._toml_file("hamgr.edited.toml" if running else "hamgr.toml", path, is_valid)
+        if not running or not _holds(path, running):
+            self._toml_file("hamgr.edited.toml" if running else "hamgr.toml", path, is_valid)
         for ending in _OLDER:  # the logs are older than the last push
             older = Path(f"{os.path.realpath(path)}.{ending}")
             try:
@@ -94,12 +95,14 @@ class Configuration:
             self._report.left_out[str(path)] = _MISTAKEN if _text(path) else "it is missing, empty or unreadable"
 
     def _show(self, name: str, tables: dict[str, Any]) -> None:
-        self._report.files[name] = _HEAD + tomlkit.dumps(self._redaction.table(tables))
+        self._tables[name] = self._redaction.table(tables)
 
     def _suspect(self, path: Path) -> None:
         """In a file with mistakes, nearly every value may be a secret."""
         for line in _text(path).splitlines():
-            if not _PUBLIC_LINE.match(line):
+            if public := _PUBLIC_LINE.match(line):
+                self._redaction.public(re.findall(r"[\w-]+", public[0]))
+            elif not line.lstrip().startswith("#"):
                 self._redaction.guess(re.sub(r"[\w-]+ += ", "", line).strip())
                 for name, _, value in re.findall(r"""([\w-]+)\s*=\s*(["'])(.*?)(?:\2|$)""", line):
                     self._redaction.parameter(name, value)
@@ -140,6 +143,12 @@ class Configuration:
 
 def _tables(content: bytes, path: Path) -> dict[str, Any]:
     return toml_text.tables_of(toml_text.text_of(content, path), path)
+
+
+def _holds(path: Path, content: bytes) -> bool:
+    with suppress(ConfigError):
+        return toml_text.read(path) == content
+    return False
 
 
 def _text(path: Path) -> str:

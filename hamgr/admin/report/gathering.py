@@ -12,7 +12,6 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from importlib import metadata
 from pathlib import Path
-from typing import Any
 
 import grpc
 from google.protobuf.json_format import MessageToDict
@@ -52,11 +51,11 @@ def gather(job: Job) -> pb.NodeReport:
     else:
         _read_disk(report, Path(job.state_dir), answers)
     for name, text in list(report.files.items()):
-        scrub = redaction.without_values if name.endswith(".toml") else redaction.scrub
-        report.files[name] = printable(scrub(text))
+        is_scrubbed = name.endswith(".toml")  # value by value, which keeps it valid
+        report.files[name] = printable(text if is_scrubbed else redaction.scrub(text))
     for name, message in answers.items():
         plain = MessageToDict(message, always_print_fields_with_no_presence=True, preserving_proto_field_name=True)
-        report.files[name] = json.dumps(_scrubbed(plain, redaction), indent=1) + "\n"
+        report.files[name] = json.dumps(redaction.scrub_values(plain), indent=1) + "\n"
     while report.ByteSize() > MOST_BYTES:
         largest = max(report.files, key=lambda name: len(report.files[name]))
         del report.files[largest]
@@ -92,18 +91,6 @@ def _read_disk(report: pb.NodeReport, state_dir: Path, answers: dict[str, Messag
             answers[name] = readers[name]()
         except (OSError, ValueError, sqlite3.Error) as error:
             report.left_out[name] = f"{state_dir} can't be read: {error}"
-
-
-def _scrubbed(value: Any, redaction: Redaction) -> Any:
-    match value:
-        case dict():
-            return {key: _scrubbed(one, redaction) for key, one in value.items()}
-        case list():
-            return [_scrubbed(one, redaction) for one in value]
-        case str():
-            return redaction.scrub(value)
-        case _:
-            return value
 
 
 def _event_line(event: pb.Event) -> str:
