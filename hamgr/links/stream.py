@@ -22,6 +22,7 @@ from hamgr.links.acceptor import MAX_STRANGERS, Acceptor
 from hamgr.links.codec import MAX_FRAME
 from hamgr.links.datagram import REBIND, NotYet
 from hamgr.links.link import LinkError, Listener, Local
+from hamgr.links.server_credentials import renewing
 from hamgr.links.udp import Unicast
 from hamgr.machine.interface import Interfaces
 from hamgr.v1 import cluster_pb2 as pb
@@ -233,14 +234,8 @@ class StreamLink:
         credentials = self._credentials
         if credentials is None:
             server.add_insecure_port(self._where)
-            return
-
-        def newest() -> grpc.ServerCertificateConfiguration:
-            """Asked by gRPC at each handshake."""
-            shown = credentials.shown()
-            return grpc.ssl_server_certificate_configuration([(shown.key, shown.chain)], shown.authorities)
-
-        server.add_secure_port(self._where, grpc.dynamic_ssl_server_credentials(newest(), newest, True))
+        else:
+            server.add_secure_port(self._where, renewing(credentials.shown))
 
     def _protected(self) -> str:
         credentials = self._credentials

@@ -12,7 +12,8 @@ from hamgr.admin.port.front import Front
 from hamgr.admin.port.settings import Settings
 from hamgr.config.addresses import with_port
 from hamgr.health.admin_port import cant_listen, closed, expiry, server_certificates
-from hamgr.links.tls import Certificates, TlsError, fingerprint
+from hamgr.links.server_credentials import renewing
+from hamgr.links.tls import Certificates, Shown, TlsError, fingerprint
 
 LOOK = 1.0
 """Seconds between two looks at the files, and between two attempts to open the port."""
@@ -97,7 +98,7 @@ class Listener:
             return why
         server = grpc.aio.server(handlers=[self._front], options=_OPTIONS)
         try:
-            server.add_secure_port(where, grpc.dynamic_ssl_server_credentials(self._shown(), self._shown, True))
+            server.add_secure_port(where, renewing(self._shown))
         except RuntimeError:
             return f"gRPC can't listen on {where} with {self._files.certificate}"
         await server.start()
@@ -105,8 +106,7 @@ class Listener:
         self._log(f"listens on {where}")
         return ""
 
-    def _shown(self) -> grpc.ServerCertificateConfiguration:
-        """gRPC asks at each handshake."""
+    def _shown(self) -> Shown:
         current = self._current
         assert current is not None
-        return grpc.ssl_server_certificate_configuration([(current.key, current.chain)], current.ca)
+        return Shown(current.ca, current.key, current.chain)

@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import grpc
 import pytest
@@ -132,6 +133,14 @@ async def test_a_diallers_bad_certificate_is_refused(tmp_path: Path, own: Issued
         async with dialled(link, issue("b", AUTHORITY)) as call:
             assert await said(call, "b") is grpc.aio.EOF
         assert a.heard.qsize() == 1
+
+
+async def test_grpc_gets_no_new_configuration_while_the_files_stay(tmp_path: Path) -> None:
+    link, make = lan(), grpc.ssl_server_certificate_configuration
+    with patch.object(grpc, make.__name__, wraps=make) as made:
+        async with running(end(tmp_path, "a", link)), dialled(link, issue("b", AUTHORITY)) as call:
+            await said(call, "b")
+    assert made.call_count == 1
 
 
 async def test_a_stream_without_tls_is_refused(tmp_path: Path) -> None:
