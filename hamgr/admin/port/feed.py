@@ -11,6 +11,9 @@ from hamgr.admin.events import KEPT, loss
 from hamgr.admin.port.upstream import ANY_VIEWER, PROBE, Upstream
 from hamgr.v1 import admin_pb2 as pb
 
+AT_ONCE = 8
+"""Events that leave in one turn of the loop. Other calls need many turns, so each turn must be short."""
+
 
 class Feed:
     def __init__(self, upstream: Upstream) -> None:
@@ -20,6 +23,7 @@ class Feed:
         self._newest = 0
         self._news = asyncio.Event()
         self._finished = False
+        self._turns = asyncio.Semaphore(AT_ONCE)
         self.ready = asyncio.Event()
         """Set when it has the events from before its start."""
 
@@ -56,6 +60,8 @@ class Feed:
     async def follow(self, place: int, send: Callable[[bytes], Awaitable[None]]) -> None:
         """Returns when hamgrd ends, or does not answer."""
         while self._upstream.answers:
+            async with self._turns:
+                await asyncio.sleep(0)
             oldest = self._count - len(self._events)
             if place < oldest:
                 await send(_note_of_loss(oldest - place, pb.Event.FromString(self._events[0])))
