@@ -329,7 +329,6 @@ class Config:
     routes: tuple[RouteConfig, ...] = ()
     sites: tuple[SiteConfig, ...] = ()
     tls: TlsConfig | None = None
-    admin: AdminConfig | None = None
     alerts: tuple[AlertConfig, ...] = ()
     doubts: tuple[tuple[str, str], ...] = field(default=(), compare=False)
     """Keys whose values are valid but probably mistyped, each with a question for the administrator."""
@@ -354,6 +353,8 @@ class Config:
     """Of the text that it was read from (`hamgr.config.toml.digest`); nodes that run other texts are told of."""
     text: bytes = field(default=b"", repr=False, compare=False)
     """That text, which the file may no longer hold. Empty for Heartbeat's files."""
+    # New fields go last: after an upgrade, the old hamgrd still pickles them by position for `node_check`.
+    admin: AdminConfig | None = None
 
     def devices(self, node: str, level: int) -> tuple[FenceDeviceConfig, ...]:
         """The devices of one fence level (from 0, as the core counts: the n-th level that the node has)."""

@@ -59,7 +59,7 @@ def server_certificates(files: TlsConfig, node: str, in_use: Certificates | None
 
 
 def expiry(files: TlsConfig, found: Certificates) -> str:
-    """ "" while the end is far."""
+    """The warning of a certificate that expires soon, or has expired; else empty."""
     now, when = datetime.now(UTC), f"{found.ends:%Y-%m-%d %H:%M} UTC"
     if now >= found.ends:
         return f"{files.certificate} expired {when}, so no client can connect: renew it"

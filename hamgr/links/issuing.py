@@ -49,7 +49,7 @@ def certificate_for(
 
 
 def roles_in(certificate: x509.Certificate) -> list[str]:
-    """None in a node's certificate."""
+    """The roles that its URIs name. A node's certificate has none."""
     try:
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:

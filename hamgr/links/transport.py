@@ -52,7 +52,7 @@ class Transport:
         self._deliver = deliver
         self._changed = changed
         self._muted = False
-        self._deadtime = config.spec.timing.deadtime
+        self._spec = config.spec
         self.counters = Counters()
         self.refusals = Refusals(config, node)
         self.wall_clocks = WallClocks(node)
@@ -132,7 +132,7 @@ class Transport:
 
     def _for_parcels(self, to: str) -> list[str]:
         networks = [name for name in self._reach[to] if not byte_time(self.states[name].config)]
-        lately_us = (time.monotonic() - self._deadtime) * 1e6
+        lately_us = (time.monotonic() - self._spec.timing.deadtime) * 1e6
         return networks if any(self.quality[to, name].echoed_us > lately_us for name in networks) else self._reach[to]
 
     def warnings(self) -> tuple[str, ...]:

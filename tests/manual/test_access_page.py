@@ -17,16 +17,22 @@ ACCESS = "docs/access.md"
 @pytest.fixture(scope="module")
 def opened() -> Iterator[tuple[Machines, Reader]]:
     """The cluster after the first two sections."""
-    steps = Reader(ACCESS, "Open the port", "Give a person access")
+    steps = Reader(ACCESS)
     with Machines() as site:
         start(site, WITHOUT_ARBITER)
         edit(site, steps.toml("Open the port"))
-        assert "warning: admin" not in steps.run(site, "Open the port")
+        site["a"].insist("hamgr status --check")
+        assert "admin port" not in steps.run(site, "Open the port")
         settle(site)
         for node in site.nodes:
             node.insist("ss -ltn | grep :5414")
         steps.run(site, "Give a person access", retry=["hamgr login", "hamgr --cluster"])
         yield site, steps
+
+
+@pytest.fixture
+def page(page: Reader, request: pytest.FixtureRequest, opened: tuple[Machines, Reader]) -> Reader:
+    return opened[1] if request.node.get_closest_marker("manual").args == (ACCESS,) else page
 
 
 @pytest.mark.manual("docs/api.md")
@@ -38,10 +44,7 @@ def test_plain_grpc_reaches_the_port(opened: tuple[Machines, Reader], page: Read
 
 @pytest.mark.manual(ACCESS)
 def test_a_person_gets_access_and_loses_it(opened: tuple[Machines, Reader], page: Reader) -> None:
-    site, steps = opened
-    assert steps.left_out() == []
-    for _run_by_the_fixture in Reader(ACCESS, "Open the port", "Give a person access").left_out():
-        page.take()
+    site = opened[0]
     assert '"10.0.0.100"' in site.client.insist("hamgr --cluster office status --json")
     site["a"].insist("hamgr status --check")
     edit(site, page.toml("Take rights away"))

@@ -9,6 +9,7 @@ from typing import Any
 import grpc
 from grpc_health.v1 import health_pb2
 from grpc_reflection.v1alpha import reflection, reflection_pb2
+from grpc_reflection.v1alpha._async import ReflectionServicer
 
 from hamgr.admin.calls import SERVICE
 
@@ -26,7 +27,7 @@ class StandardServices:
 
     def __init__(self, serving: Callable[[], bool]) -> None:
         self._serving = serving
-        self._reflection = reflection.aio.ReflectionServicer((SERVICE.full_name, HEALTH, reflection.SERVICE_NAME))
+        self._reflection = ReflectionServicer((SERVICE.full_name, HEALTH, reflection.SERVICE_NAME))
         self.methods: dict[str, Answer] = {
             f"/{HEALTH}/Check": self._check,
             f"/{HEALTH}/Watch": self._watch,

@@ -26,12 +26,12 @@ ANY_VIEWER = Caller("viewer", Role.VIEWER, "network")
 
 class Upstream:
     def __init__(self, socket: Path) -> None:
-        self._channel = grpc.aio.insecure_channel(f"unix:{socket}", [("grpc.max_receive_message_length", -1)])
+        self._channel: Any = grpc.aio.insecure_channel(f"unix:{socket}", [("grpc.max_receive_message_length", -1)])
         self.answers = True
 
     @contextmanager
     def call(self, caller: Caller, method: str, request: bytes, timeout: float | None = None) -> Iterator[Any]:
-        start: Any = self._channel.unary_stream(f"/{SERVICE.full_name}/{method}")
+        start = self._channel.unary_stream(f"/{SERVICE.full_name}/{method}")
         call = start(request, metadata=metadata_of(caller), timeout=timeout)
         try:
             yield call
