@@ -18,7 +18,7 @@ from hamgr.config.problems import ConfigError
 def node(args: argparse.Namespace) -> int:
     code = push_edited(args, lambda text: _edited(args, text), args.name)
     if code == DONE and not args.check and not args.json:
-        _say_what_is_next(args, str(config_path(args)))
+        _say_what_is_next(args, "hamgr.toml" if args.remote else str(config_path(args)))
     return code
 
 
