@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import importlib
 import os
 import sys
@@ -17,7 +18,10 @@ from hamgr.machine.entry_point import run_command
 
 
 def main(argv: list[str] | None = None) -> int:
-    return _main(sys.argv[1:] if argv is None else argv, os.environ)
+    code = _main(sys.argv[1:] if argv is None else argv, os.environ)
+    if argv is None:
+        gc.freeze()  # the process ends now, and Python's last collections would be a large part of a short command
+    return code
 
 
 def on_this_node(words: list[str]) -> int:

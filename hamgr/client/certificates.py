@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import ssl
-import tempfile
 import time
 from pathlib import Path
 
@@ -73,6 +72,8 @@ def _load_own(into: ssl.SSLContext, login: Login) -> None:
     try:
         into.load_cert_chain(login.certificate, login.key)
     except ssl.SSLError:
+        import tempfile
+
         # An editor may have saved them in a form that only `read_pem` accepts, and ssl reads only files.
         with tempfile.NamedTemporaryFile(buffering=0) as both:
             both.write(cleaned)
