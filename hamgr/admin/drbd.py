@@ -100,6 +100,8 @@ class DrbdPeerHandler:
             return Verdict(Answer.UNKNOWN, f"{peer} is not heard, and this node has no quorum to know more")
         if node.state in OFF:
             return Verdict(Answer.OFF, f"{peer} is off: {node.state}")
+        if node.state == "left" and any(one.maintenance and peer in one.states for one in status.groups):
+            return Verdict(Answer.UNKNOWN, f"{peer} has left, and groups in maintenance may still run there")
         if node.state == "left":
             return Verdict(Answer.UNREACHABLE, f"{peer} has left the cluster cleanly: nothing runs there")
         return Verdict(Answer.UNKNOWN, f"{in_state(peer, node.state)}, and is not confirmed off yet")

@@ -224,7 +224,13 @@ class Service(admin_pb2_grpc.AdminServicer):
         return await self._ask(verb, "", "", request.operator)
 
     async def MaintenanceOf(self, request: pb.MaintenanceOfRequest, context: Any) -> pb.Answer:
-        return pb.Answer(done=False, text="this version has only the maintenance of the whole cluster")
+        if not request.network:
+            verb = Verb.PART_MAINTENANCE_ON if request.on else Verb.PART_MAINTENANCE_OFF
+        elif not request.on and (why := await self._handlers.changeover.why_maintenance_stays()):
+            return pb.Answer(done=False, text=why)
+        else:
+            verb = Verb.NETWORK_MAINTENANCE_ON if request.on else Verb.NETWORK_MAINTENANCE_OFF
+        return await self._ask(verb, request.node, request.group, request.operator)
 
     async def Changeover(self, request: pb.ChangeoverRequest, context: Any) -> pb.ChangeoverReport:
         return await self._handlers.changeover.survey(request.commit)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 
 from hamgr.core.electorate import Electorates
@@ -46,6 +46,16 @@ class RosterEntry:
     untold: tuple[str, ...] = ()
     """When it has left: the groups of which its farewell says nothing."""
 
+    def as_written(self) -> RosterEntry:
+        """For the wire and the disk. hamgr 0.1 skips `untold`, and would start these groups elsewhere. So it reads of a
+        lost member without a watchdog, which it must fence first."""
+        left = self.untold and self.standing is Standing.LEFT
+        return replace(self, standing=Standing.MEMBER, reset_ms=0) if left else self
+
+    def as_read(self) -> RosterEntry:
+        """Undoes `as_written`."""
+        return replace(self, standing=Standing.LEFT) if self.untold and self.standing is Standing.MEMBER else self
+
 
 @dataclass(frozen=True, slots=True)
 class ConfigStamp:
@@ -79,6 +89,24 @@ class Failure:
     text: str
 
 
+@dataclass(frozen=True, slots=True, order=True)
+class Part:
+    """A node in maintenance, with the groups that were found there; or, without a node, one group in maintenance.
+    ending: the epoch in which an operator asked for its end; 0: nobody has (`hamgr.core.requests.part_maintenance`)."""
+
+    node: str
+    groups: tuple[str, ...]
+    ending: int = 0
+
+    @property
+    def name(self) -> str:
+        return f"node {self.node}" if self.node else f"group {''.join(self.groups)}"
+
+    def command(self, word: str) -> str:
+        """word: on or off."""
+        return f"hamgr maintenance {word} --{self.name}"
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterState:
     """What every voter keeps on disk of the last view it accepted.
@@ -110,6 +138,30 @@ class ClusterState:
     """The store that takes its place; while there is one, no arbiter's vote counts."""
     failures: tuple[Failure, ...] = ()
     """The last one of each group on each node, until an operator forgets them."""
+    parts: tuple[Part, ...] = ()
+    """The nodes and groups that are in a maintenance of their own."""
+    network: bool = False
+    """The maintenance is for work on the network: all members are to be spared."""
+    spared: tuple[str, ...] = ()
+    """No coordinator counts on the watchdog of such a node while it has this on disk (`hamgr.core.reign.watchdogs`)."""
+    upgraded: tuple[str, ...] = ()
+    """The nodes that knew these three fields when they were last members."""
+
+    def left_alone(self) -> dict[str, Part]:
+        """The groups of `parts`, each with a part that it belongs to."""
+        return {group: part for part in reversed(self.parts) for group in part.groups}
+
+    def part_of(self, node: str) -> Part | None:
+        return next((part for part in self.parts if part.node == node), None)
+
+    def left_with(self, group: str) -> list[str]:
+        """The nodes that have left, and may still run the group."""
+        return [entry.node for entry in self.roster if group in entry.untold]
+
+    def second_hand(self) -> ClusterState:
+        """As a node may store it that did not get it from its coordinator. If its disk was wiped, it may have confirmed
+        a later state before, by which its watchdog counts again."""
+        return replace(self, spared=())
 
 
 def newest(first: ClusterState, second: ClusterState) -> ClusterState:

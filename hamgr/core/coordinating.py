@@ -21,6 +21,7 @@ from hamgr.core.requests.arbiter_change import ArbiterChange
 from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.moves import Moves
+from hamgr.core.requests.part_maintenance import PartMaintenance
 from hamgr.core.requests.pushing import Pushing
 from hamgr.core.votes.leadership import Leadership
 from hamgr.core.votes.leases import Leases
@@ -45,6 +46,7 @@ class Coordinating:
     _moves: Moves
     _arbiter_change: ArbiterChange
     _maintenance: Maintenance
+    _parts: PartMaintenance
     _pushing: Pushing
     _voters: Voters
 
@@ -108,7 +110,11 @@ class Coordinating:
         """What only a quorum decides."""
         coordinator.draft.settle(self._support.stored_by_quorum)
         self._arbiter_change.settle(coordinator)
+        if coordinator.view.spare(self._support.known_to_quorum):
+            self._agenda.decide_anew()
         self._maintenance.settle(now)
+        if self._leadership.coordinator is coordinator:
+            self._parts.settle(now, coordinator)
         if self._leadership.coordinator is not coordinator:
             return
         self._pushing.settle(now, coordinator)

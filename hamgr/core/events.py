@@ -91,6 +91,10 @@ class Verb(enum.Enum):
     REBALANCE = "rebalance"
     MAINTENANCE_ON = "maintenance-on"
     MAINTENANCE_OFF = "maintenance-off"
+    PART_MAINTENANCE_ON = "part-maintenance-on"
+    PART_MAINTENANCE_OFF = "part-maintenance-off"
+    NETWORK_MAINTENANCE_ON = "network-maintenance-on"
+    NETWORK_MAINTENANCE_OFF = "network-maintenance-off"
     LEAVE = "leave"
     PUSH = "config-push"
     WITHDRAW = "config-withdraw"
@@ -105,6 +109,7 @@ class OperatorAsked:
     STANDBY node (with one of `SELECTIONS` but "all" as group: only those groups leave it, now, and it stays online) ·
     ONLINE node · TAKEOVER group (all if "", or one of `SELECTIONS`) to node · RELEASE group: the cluster chooses its
     node again · FENCE node · CONFIRM_FENCED node · MAINTENANCE_ON/OFF of the whole cluster ·
+    PART_MAINTENANCE_ON/OFF of node or of group · NETWORK_MAINTENANCE_ON/OFF: of the whole cluster, without resets ·
     CONFIRM what is proposed for node, or for group, or all ("" and "") ·
     CLEANUP group on node (forget its failures) ·
     REBALANCE: begin with the next move that makes the nodes more even, which must be that of group to node (unless it

@@ -13,7 +13,7 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import Heartbeat, microseconds
+from hamgr.core.messages import REVISION, Heartbeat, microseconds
 from hamgr.core.peers.delivery import Delivery
 from hamgr.core.peers.membership import Change, Changed, Membership, Peer
 from hamgr.core.peers.mesh import Mesh
@@ -186,6 +186,7 @@ class Heartbeats:
             mesh=() if self._mesh.small or len(self._mesh.best) == len(hears) else tuple(sorted(self._mesh.best)),
             reset_ms=self._leases.reset_ms,
             machine=self._me.machine,
+            revision=REVISION,
         )
 
 

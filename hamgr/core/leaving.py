@@ -10,7 +10,7 @@ from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
-from hamgr.core.local.own_groups import OwnGroups
+from hamgr.core.local.own_groups import Busy, OwnGroups
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Farewell, FarewellAck
 from hamgr.core.peers.membership import Membership, Peer
@@ -39,6 +39,9 @@ class Leaving:
         self.restart = False
         self._acknowledged: set[str] = set()
         self._told = False
+        self._looked_at: frozenset[str] = frozenset()
+        self.left_running: tuple[str, ...] = ()
+        """As of the first farewell: the maintenance may end before the last one is sent."""
 
     def begin(self, restart: bool = False) -> None:
         self._condition.leave()
@@ -50,7 +53,7 @@ class Leaving:
     def go_on(self, now: float) -> str:
         """Give up what runs, then say farewell, then go. How this life ended, "" if it goes on."""
         if (self._disk.state.maintenance or self._me.only_watches) and self._condition.farewell_until is None:
-            if not self._me.only_watches and not self._may_disarm():
+            if not self._me.only_watches and not self._may_disarm(self._support.known_to_quorum()):
                 return ""
             if self.restart:
                 self._heartbeats.send(now)  # the others learn what is on disk here, and need not wait for that
@@ -65,21 +68,41 @@ class Leaving:
             return ""
         if not self._election.following and not self._own_groups.all_stopped:
             self._own_groups.give_up(now, f"{self._me.name} leaves")
-        if not self._own_groups.ours_stopped or not self._own_groups.probed or self._groups_on_their_way():
+        if not self._own_groups.managed_stopped or not self._own_groups.probed or self._groups_on_their_way():
             return ""
+        if not self._may_leave_behind():
+            return ""
+        self.left_running = self._own_groups.left_running
         self._condition.said_farewell(now + self._me.spec.timing.deadtime)
         for name in self._membership.alive():
-            self._outbox.send(name, Farewell(self._own_groups.untold))
+            self._say_farewell(name)
         if self._leadership.coordinator is not None:
             self._leadership.lose(now)
         return ""
 
-    def _may_disarm(self) -> bool:
+    def _may_leave_behind(self) -> bool:
+        """Groups in maintenance stay as they are. The farewell tells which may run, so each is probed once more."""
+        own = self._own_groups
+        for name in sorted(own.left_alone - self._looked_at):
+            own.look(name)
+        self._looked_at = own.left_alone
+        if any(own.groups[name].busy is not Busy.IDLE for name in own.left_alone):
+            return False
+        return not own.left_running or self._may_disarm(taken_back=False)
+
+    def _say_farewell(self, name: str) -> None:
+        """Not to an older hamgr while groups run here: it would understand that nothing does."""
+        beat = self._membership.peers[name].heartbeat
+        if not self.left_running or (beat is not None and beat.revision):
+            self._outbox.send(name, Farewell((*self._own_groups.untold, *self.left_running)))
+
+    def _may_disarm(self, taken_back: bool) -> bool:
         """The end of this daemon disarms its watchdog. While groups run here, whoever is coordinator later must know of
-        the maintenance, so as not to count on it."""
-        if not self._me.watched or self._own_groups.all_stopped or self._support.known_to_quorum():
+        the maintenance, so as not to count on it. taken_back: a quorum knows of a maintenance of the whole cluster."""
+        spared = self._me.name in self._disk.state.spared
+        if not self._me.watched or self._own_groups.all_stopped or taken_back or spared:
             return True
-        if not self._told:
+        if not self._told and (self._disk.state.maintenance or not self._election.following):
             self._told = True
             text = (
                 f"{self._me.name} does not end yet:"
@@ -94,10 +117,14 @@ class Leaving:
         coordinator = self._leadership.coordinator
         if coordinator is None or not self._support.authority():
             return False
+        waiting = set(coordinator.draft.state.left_alone())
+        for one in coordinator.allocation.placing.turns() if waiting else ():
+            if waiting.intersection(one.after):
+                waiting.add(one.name)
         return any(
             target not in ("", self._me.name) and coordinator.view.owner(group) != target
             for group, target in coordinator.allocation.targets.items()
-            if group not in coordinator.fence_limit.stuck
+            if group not in coordinator.fence_limit.stuck and group not in waiting
         )
 
     def repeat(self) -> None:
@@ -105,7 +132,7 @@ class Leaving:
         if self._condition.farewell_until is not None:
             for name in self._membership.alive():
                 if name not in self._acknowledged:
-                    self._outbox.send(name, Farewell(self._own_groups.untold))
+                    self._say_farewell(name)
 
     def acknowledged(self, name: str) -> None:
         self._acknowledged.add(name)

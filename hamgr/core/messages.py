@@ -16,6 +16,9 @@ from hamgr.core.electorate import Electorate
 
 MICROSECOND = 1e-6
 
+REVISION = 1
+"""What of the protocol this version knows. From 1 on: the maintenance of a node, of a group, and of the network."""
+
 
 def microseconds(now: float) -> int:
     """A time as messages carry it."""
@@ -45,7 +48,7 @@ class Heartbeat:
     quorum behind it until its watchdog has surely reset the machine, whatever hangs there (its lease, its stops and the
     time-out of the watchdog, as it runs with them); 0 when none is armed. settled: (coordinator) the stamp of the
     newest cluster state of this epoch that a quorum has stored. machine: a fingerprint of the sender's hardware, which
-    a copy of its disk does not have; 0: it does not say.
+    a copy of its disk does not have; 0: it does not say. revision: its `REVISION`.
     """
 
     sent_us: int
@@ -65,6 +68,7 @@ class Heartbeat:
     reset_ms: int = 0
     settled: Stamp = Stamp()
     machine: int = 0
+    revision: int = 0
 
     def missed(self, config: ConfigStamp) -> bool:
         """Does who says this run an older configuration than this one?"""
@@ -434,6 +438,8 @@ class ArbiterAnswer:
     """The identity of the store in which the votes are kept; "" when it is not told."""
     undead: tuple[str, ...] = ()
     """The nodes that count as off, and told the arbiter after that that they run groups."""
+    revision: int = 0
+    """Its `REVISION`. An older arbiter drops what it does not know from the cluster state."""
 
 
 Body: TypeAlias = (

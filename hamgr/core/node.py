@@ -92,6 +92,7 @@ from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.moves import Moves
 from hamgr.core.requests.override import Override
+from hamgr.core.requests.part_maintenance import PartMaintenance
 from hamgr.core.requests.pushing import Pushing
 from hamgr.core.requests.routing import Requests
 from hamgr.core.requests.switching import Switching
@@ -146,7 +147,7 @@ class Node:
         self.condition = condition = Condition(me, outbox, agenda, disk, durable.standby)
         self.election = election = Election(me, *_voted(durable), durable.initialised, disk.state)
         self.own_groups = own_groups = OwnGroups(name, outbox, spec.groups, begun)
-        own_groups.leave_alone(disk.state.maintenance or only_watches)
+        self._follow_maintenance()
 
         # Who leads.
         self.leadership = leadership = Leadership(outbox, agenda, election, own_groups)
@@ -177,7 +178,7 @@ class Node:
             me, outbox, agenda, disk, election, own_groups, membership, leadership, support, condition, heartbeats
         )
         self.following = Following(me, outbox, agenda, disk, condition, election, own_groups, leadership, leases)
-        replication = Replication(me, outbox, disk, membership, catchup, leases)
+        replication = Replication(me, outbox, disk, membership, catchup, leases, condition)
         self.answers = answers = Answers(me, outbox, membership)
         self.fence_runs = fence_runs = FenceRuns(
             me, outbox, agenda, disk, election, membership, leadership, answers, replication
@@ -191,20 +192,21 @@ class Node:
         moves = Moves(me, agenda, election, leadership, answers)
         handovers = Handovers(me, outbox, condition, leadership, answers, moves)
         fences = FenceRequests(me, outbox, membership, leadership, support, doubles, fence_runs, answers)
-        maintenance = Maintenance(me, outbox, agenda, disk, election, membership, leadership, answers)
+        maintenance = Maintenance(me, outbox, agenda, election, leadership, arbitration, answers)
+        parts = PartMaintenance(me, outbox, agenda, leadership, support, answers, maintenance)
         arbiter_change = ArbiterChange(me, outbox, agenda, leadership, arbitration, support, answers)
         pushing = Pushing(me, outbox, agenda, disk, membership, leadership, staged, support, answers, maintenance)
         self.switching = Switching(me, outbox, disk, membership, leadership, staged, condition, leaving)
         self.requests = Requests(
             me, outbox, agenda, condition, election, own_groups, membership, leadership, support, leaving, override,
-            fences, answers, handovers, maintenance, pushing, arbiter_change,
+            fences, answers, handovers, maintenance, parts, pushing, arbiter_change,
         )  # fmt: skip
 
         # What it decides as coordinator, and what it tells.
         voters = Voters(me, outbox, agenda, membership, arbitration, support, pushing.removes)
         self.coordinating = Coordinating(
             me, outbox, agenda, own_groups, mesh, leadership, support, leases, self.following, replication,
-            fence_runs, handovers, moves, arbiter_change, maintenance, pushing, voters,
+            fence_runs, handovers, moves, arbiter_change, maintenance, parts, pushing, voters,
         )  # fmt: skip
         self._report = StatusReport(
             me, disk, condition, election, own_groups, membership, leadership, catchup, arbitration, support, doubles,
@@ -384,10 +386,15 @@ class Node:
             case VoteRecord(epoch, candidate):
                 self.election.vote_stored(epoch, candidate)
             case StateRecord():
-                self.own_groups.leave_alone(self.disk.state.maintenance or self.me.only_watches)
+                self._follow_maintenance()
                 self.agenda.beat_soon()
             case InitialisedRecord():
                 self.learning.written(now, serial)
+
+    def _follow_maintenance(self) -> None:
+        state = self.disk.state
+        whole = state.maintenance or self.me.only_watches
+        self.own_groups.leave_alone(whole, state.left_alone(), state.part_of(self.name) is not None)
 
     def _unwritten(self, now: float, serial: int, reason: str) -> None:
         """The disk fails: this node neither votes nor leads."""
@@ -445,7 +452,7 @@ class Node:
         if self.condition.leaving:
             self.condemned = self.leaving.go_on(now)
         self.leases.feed_guard(now, beat_due)
-        if self.leases.quorum_lost and (failed := self.own_groups.stop_failed):
+        if failed := self.leases.overdue():
             self._condemn(f"{', '.join(failed)} can't be stopped, and no other node is there to fence {self.name}")
         self.coordinating.resign_if_stuck(now)
         if beat_due:

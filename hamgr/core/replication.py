@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
@@ -23,12 +24,12 @@ class Replication:
     _membership: Membership
     _catchup: CatchUp
     _leases: Leases
+    _condition: Condition
 
     def renew(self, coordinator: Coordinator) -> None:
         """Take in who came and went; a new cluster state goes to our disk and to every member."""
-        own = OwnFacts(
-            self._disk.state.stamp, self._leases.reset_ms, self._catchup.outdated(coordinator.draft.state.config)
-        )
+        outdated = self._catchup.outdated(coordinator.draft.state.config)
+        own = OwnFacts(self._disk.state.stamp, self._leases.reset_ms, outdated, self._condition.leaving)
         news = coordinator.update_view(self._outbox.now, own)
         if coordinator.alone:
             return

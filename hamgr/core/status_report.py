@@ -12,10 +12,11 @@ from hamgr.core.local.disk import Disk
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.peers.membership import Liveness, Membership, Peer
-from hamgr.core.placing.hindrance import Candidate, hindrance, refusals, resting
+from hamgr.core.placing.hindrance import Candidate, hindrance, in_maintenance, refusals, resting
 from hamgr.core.placing.placement import candidates_of
 from hamgr.core.reign.reasons import why
 from hamgr.core.requests.override import Override
+from hamgr.core.requests.part_maintenance import waits_of_ends
 from hamgr.core.requests.pushing import Pushing
 from hamgr.core.status import ArbiterStatus, FenceStatus, GroupStatus, LinkStatus, NodeStatus, Status, runs_another
 from hamgr.core.votes.arbitration import Arbitration
@@ -100,7 +101,11 @@ class StatusReport:
                 accepted=self._disk.state.arbiter,
             ),
             nodes=tuple(
-                dataclasses.replace(self._node(name, now), votes=self._support.electorate.of(name))
+                dataclasses.replace(
+                    self._node(name, now),
+                    votes=self._support.electorate.of(name),
+                    maintenance=self._disk.state.part_of(name) is not None,
+                )
                 for name in spec.names
             ),
             groups=self._groups(),
@@ -108,6 +113,7 @@ class StatusReport:
             waits=tuple(self._waits(now)),
             warnings=(*self._doubles.warnings(now), *self._warnings()),
             maintenance=self._disk.state.maintenance or self._me.only_watches,
+            network_maintenance=self._disk.state.network and self._leases.spared,
             override=self._overridden(),
             electorate=str(self._support.electorate),
             pushing=self._disk.state.pushing or self._disk.state.proposed.version > 0,
@@ -161,10 +167,11 @@ class StatusReport:
         state = (
             self._disk.state if self._leadership.coordinator is None else self._leadership.coordinator.draft.published
         )
-        held = dict(state.pins)
+        held, alone = dict(state.pins), state.left_alone()
         return tuple(
             dataclasses.replace(
-                self._group_as_known(group),
+                _with_unknown(self._group_as_known(group), state.left_with(group.name)),
+                maintenance=group.name in alone,
                 home=candidates_of(self._me.spec, group)[0],
                 enabled=group.enabled,
                 failures=self._failures(state, group.name),
@@ -200,6 +207,8 @@ class StatusReport:
 
     def _known_here(self, group: GroupSpec) -> tuple[str, ...]:
         """What a node that is not the coordinator can say of it: of itself, and of what the cluster wrote down."""
+        if part := self._disk.state.left_alone().get(group.name):
+            return (in_maintenance(part),)
         if not group.enabled:
             return ("enabled = false in the configuration",)
         found = []
@@ -208,7 +217,9 @@ class StatusReport:
         if self._disk.state.maintenance:
             found.append("maintenance: nothing is started or stopped (hamgr maintenance off)")
         refused = refusals(self._me.name, [self._own_groups.report(group.name)], self._own_groups.groups)
-        here = Candidate(self._me.name, resting(self._me.name, self._condition.standby, self._leases.unfit), refused)
+        own = self._disk.state.part_of(self._me.name)
+        idle = in_maintenance(own) if own else resting(self._me.name, self._condition.standby, self._leases.unfit)
+        here = Candidate(self._me.name, idle, refused)
         if reason := hindrance(group, self._me.name, here, {}):
             found.append(f"not {self._me.name}: {reason}")
         return tuple(found)
@@ -243,6 +254,7 @@ class StatusReport:
     def _waits(self, now: float) -> list[str]:
         election = self._election
         found = [*self._pushing.waits(), *self._catchup.waits()]
+        found += waits_of_ends(self._leadership.coordinator) if self._leadership.coordinator is not None else []
         if not election.initialised:
             found.append(
                 "this node has a new or wiped state directory and may not vote until others with"
@@ -287,12 +299,10 @@ class StatusReport:
         if self._me.only_watches:
             found.append(f"{self._me.name} only watches another cluster manager: look at `hamgr changeover status`")
         elif self._leases.quorum_lost and (runs := [*self._own_groups.running, *self._own_groups.stop_failed]):
-            freezes = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE
-            what = 'stays as it is (on_quorum_loss = "freeze")' if freezes else "is being stopped"
-            found.append(f"without a quorum, {', '.join(runs)} on {self._me.name} {what}")
+            found += self._without_quorum(runs)
         if self._disk.failure:
             found.append(f"the state directory can't be written: {self._disk.failure}")
-        found += self._warnings_of_votes()
+        found += [*self._warnings_of_versions(), *self._warnings_of_votes()]
         if self._condition.hindrance:
             found.append(f"{self._me.name} has a lower health score, so groups avoid it: {self._condition.hindrance}")
         own_down = self._membership.own_down
@@ -312,6 +322,21 @@ class StatusReport:
                 found += [f"link {link} to {peer.name} is down" for link in down]
         return found
 
+    def _without_quorum(self, runs: list[str]) -> list[str]:
+        freezes = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE
+        usual = 'stays as it is (on_quorum_loss = "freeze")' if freezes else "is being stopped"
+        reset = ", until the watchdog resets the node" if self._leases.reset_ms else ""
+        fates: dict[str, list[str]] = {}
+        for name in runs:
+            fate = f"stays as it is (maintenance){reset}" if self._own_groups.is_hands_off(name) else usual
+            fates.setdefault(fate, []).append(name)
+        return [f"without a quorum, {', '.join(names)} on {self._me.name} {fate}" for fate, names in fates.items()]
+
+    def _warnings_of_versions(self) -> list[str]:
+        state = self._disk.state
+        old = [name for name in self._me.spec.names if name not in state.upgraded and (state.parts or state.network)]
+        return [f"{name} runs an older hamgr, which does not know this kind of maintenance: upgrade it" for name in old]
+
     def _warnings_of_votes(self) -> list[str]:
         found = []
         if self._me.spec.arbiter and not self._arbitration.connected:
@@ -330,6 +355,14 @@ class StatusReport:
             both = "" if voters.may_be_given_up else "; until that is done a quorum of both is needed"
             found.append(f"the voters are being changed from {voters.current}; to {voters.coming}{both}")
         return found
+
+
+def _with_unknown(group: GroupStatus, left: list[str]) -> GroupStatus:
+    """left: the nodes that have left, and may still run it."""
+    if not left:
+        return group
+    states = dict.fromkeys(left, GroupState.UNKNOWN.value) | group.states
+    return dataclasses.replace(group, state=group.state if group.owner else GroupState.UNKNOWN, states=states)
 
 
 def _ago(peer: Peer, link: str, now: float) -> float | None:

@@ -51,7 +51,7 @@ def _surroundings(config: Config, host: Host, health: Health, group: str) -> Sur
         functools.partial(host.group_told, group),
         group_nodes=nodes,
         candidate=spec.enabled and node.name in nodes,
-        hands_off=lambda: node.own_groups.hands_off,
+        hands_off=functools.partial(node.own_groups.is_hands_off, group),
         may_mend=functools.partial(host.may_mend, group),
         hindered=functools.partial(health.hindered, group),
         unready=functools.partial(host.group_unready, group),

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from hamgr.core import messages as core
 from hamgr.core.cluster import GroupState
-from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, Part, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.electorate import Electorate, Electorates
 from hamgr.v1 import cluster_pb2 as pb
 
@@ -102,7 +102,7 @@ def _state_out(state: ClusterState) -> pb.ClusterState | None:
                 machine=entry.machine,
                 untold=entry.untold,
             )
-            for entry in state.roster
+            for entry in map(RosterEntry.as_written, state.roster)
         ],
         pins=[pb.Pin(group=group, node=node) for group, node in state.pins],
         maintenance=state.maintenance,
@@ -116,6 +116,10 @@ def _state_out(state: ClusterState) -> pb.ClusterState | None:
         arbiter=bytes.fromhex(state.arbiter),
         next_arbiter=bytes.fromhex(state.next_arbiter),
         failures=map(failure_out, state.failures),
+        parts=[pb.Part(node=part.node, groups=part.groups, ending=part.ending) for part in state.parts],
+        network=state.network,
+        spared=state.spared,
+        upgraded=state.upgraded,
     )
 
 
@@ -147,7 +151,7 @@ def _state_of(data: bytes) -> ClusterState:
                 entry.reset_ms,
                 entry.machine,
                 tuple(entry.untold),
-            )
+            ).as_read()
             for entry in state.roster
         ),
         tuple((pin.group, pin.node) for pin in state.pins),
@@ -161,6 +165,10 @@ def _state_of(data: bytes) -> ClusterState:
         arbiter=state.arbiter.hex(),
         next_arbiter=state.next_arbiter.hex(),
         failures=tuple(map(failure_in, state.failures)),
+        parts=tuple(Part(part.node, tuple(part.groups), part.ending) for part in state.parts),
+        network=state.network,
+        spared=tuple(state.spared),
+        upgraded=tuple(state.upgraded),
     )
 
 
@@ -183,6 +191,7 @@ def _heartbeat_out(body: core.Heartbeat) -> pb.Heartbeat:
         reset_ms=body.reset_ms,
         settled=_stamp_out(body.settled) if body.settled.epoch else None,
         machine=body.machine,
+        revision=body.revision,
     )
 
 
@@ -205,6 +214,7 @@ def _heartbeat_in(body: pb.Heartbeat) -> core.Heartbeat:
         body.reset_ms,
         _stamp_in(body.settled),
         body.machine,
+        body.revision,
     )
 
 
@@ -340,6 +350,7 @@ def _arbiter_answer_out(body: core.ArbiterAnswer) -> pb.ArbiterAnswer:
         why=body.why,
         store=bytes.fromhex(body.store),
         undead=body.undead,
+        revision=body.revision,
     )
 
 
@@ -357,6 +368,7 @@ def _arbiter_answer_in(body: pb.ArbiterAnswer) -> core.ArbiterAnswer:
         body.why,
         store=body.store.hex(),
         undead=tuple(body.undead),
+        revision=body.revision,
     )
 
 

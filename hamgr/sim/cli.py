@@ -53,6 +53,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--forgetful", action="store_true", help="voters who lose their record in the middle of an election, and apart"
     )
+    parser.add_argument("--maintenance", action="store_true", help="maintenance of nodes, groups and the network")
     parser.add_argument("--duration", type=float, metavar="S", help="seconds of faults in each run")
     parser.add_argument("--trace", action="store_true", help="print every event")
     parser.add_argument("--jobs", type=int, default=2, metavar="N", help="processes (2)")
@@ -142,6 +143,7 @@ def main(argv: list[str] | None = None) -> int:
         watchdog=True if options.watchdog else None,
         voters=options.voters,
         forgetful=options.forgetful,
+        maintenance=options.maintenance,
     )
     job = _Job(wanted, options.duration)
     if options.seed is not None:

@@ -251,6 +251,15 @@ def _maintenance(world: World, args: tuple[str, ...]) -> None:
     world.operators.ask(verb, at=args[1] if len(args) > 1 else "")
 
 
+def _maintain(world: World, args: tuple[str, ...]) -> None:
+    name, word, *at = args
+    (world.maintainers.begin if word == "on" else world.maintainers.end)(name, *at)
+
+
+def _by_hand(world: World, args: tuple[str, ...]) -> None:
+    world.maintainers.by_hand(args[0], "" if args[1] == "none" else args[1])
+
+
 def _push(world: World, args: tuple[str, ...]) -> None:
     world.configs.push(*args)
 
@@ -384,6 +393,8 @@ _ACTIONS: dict[str, tuple[str, Action]] = {
     "override-blindly": ("NODE", _override(looks=False)),
     "leave": ("NODE", _ask(Verb.LEAVE)),
     "maintenance": ("on|off [NODE]", _maintenance),
+    "maintain": ("NODE|GROUP|network on|off [NODE]", _maintain),
+    "by-hand": ("GROUP NODE|none", _by_hand),
     "push": ("[GROUP]", _push),
     "push-votes": ("NODE VOTES", _votes),
     "push-arbiter": ("on|off", _push_arbiter),

@@ -53,6 +53,8 @@ def _encourage(world: World) -> None:
     stuck = any(node.staged.pending and not node.own_groups.all_stopped for node in nodes)
     if any(node.stored.maintenance and (stuck or not node.stored.pushing) for node in nodes):
         world.operators.ask(Verb.MAINTENANCE_OFF)
+    for name in sorted({part.node or part.groups[0] for node in nodes for part in node.stored.parts}):
+        world.maintainers.end(name)
     _copy_configuration(world)
     _tell_of_new_hardware(world)
     arbitration = world.arbitration
@@ -148,6 +150,8 @@ def _not_running(world: World) -> list[str]:
             found.append(f"{name} follows no coordinator")
         elif machine.process.node.election.lent:
             found.append(f"{name} still goes on by an override")
+        elif machine.process.node.stored.parts or machine.process.node.leases.spared:
+            found.append(f"{name} still knows of a maintenance")
         elif {machine.file, machine.process.node.config} != {world.checker.config}:
             found.append(f"{name} does not run the configuration that was committed")
     for group in spec.groups:

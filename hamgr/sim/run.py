@@ -66,7 +66,7 @@ def plan(seed: int, wanted: Wanted, duration: float | None = None) -> Plan:
     spec = with_placement(random.Random(f"{seed}/placement"), spec)
     spec = with_voters(random.Random(f"{seed}/voters"), spec, wanted.voters)
     conditions = random_conditions(rng)
-    long = 2.0 if wanted.voters or wanted.forgetful else 1.0
+    long = 2.0 if wanted.voters or wanted.forgetful or wanted.maintenance else 1.0
     length = duration or DURATION * (0.5 if len(spec.nodes) > 5 else 1.0) * long
     started = spec.names
     if rng.random() < 0.15:

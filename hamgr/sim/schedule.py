@@ -11,6 +11,7 @@ from collections.abc import Callable
 from hamgr.core.cluster import ClusterSpec, Placement
 from hamgr.sim.faults import Fault
 from hamgr.sim.lies import Lies, Lines
+from hamgr.sim.maintainers import MaintenanceEpisodes
 from hamgr.sim.shape import Wanted
 
 CHANGING = 0.15
@@ -36,6 +37,8 @@ def random_faults(rng: random.Random, spec: ClusterSpec, duration: float, wanted
     pause = 0.0
     if wanted.forgetful or (len(spec.nodes) >= FEWEST_APART and rng.random() < FORGETTING):
         episodes, at, pause = drawn.forgetting(), at + EPISODE, 7 * EPISODE
+    if wanted.maintenance:
+        episodes, pace = episodes | MaintenanceEpisodes(rng, spec).episodes(), 2 * pace
     while at < duration:
         episode = rng.choices(list(episodes), list(episodes.values()))[0]
         found += [Fault(round(at + later, 3), tuple(line.split())) for later, line in episode()]

@@ -48,6 +48,8 @@ class Wanted:
     """Two to five nodes whose voters change as often as can be."""
     forgetful: bool = False
     """Four or five nodes, of which one loses its record in the middle of an election, or the arbiter does."""
+    maintenance: bool = False
+    """Nodes, groups and the network go into maintenance, among all other faults."""
 
 
 def random_spec(rng: random.Random, wanted: Wanted) -> ClusterSpec:

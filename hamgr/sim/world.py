@@ -19,6 +19,7 @@ from hamgr.sim.configs import Configs
 from hamgr.sim.machines.machine import FIRST, UNEDITED, Machine, Outward
 from hamgr.sim.machines.process import Process
 from hamgr.sim.machines.services import Trouble
+from hamgr.sim.maintainers import Maintainers
 from hamgr.sim.network import Network
 from hamgr.sim.operators import Operators
 from hamgr.sim.power import Power
@@ -56,6 +57,7 @@ class World:
         self.machines.update((name, self._new_machine(name, self.checker)) for name in spec.names)
         self.power = Power(universe, self.machines, self.checker)
         self.operators = Operators(universe, self.machines, self.checker)
+        self.maintainers = Maintainers(self.machines, self.operators, self.checker)
         self.configs = Configs(universe, self.machines, self.network, self.operators, self.wipe, self._specs)
 
     def start(self, nodes: Iterable[str]) -> None:

@@ -6,7 +6,7 @@ import json
 from dataclasses import astuple
 from typing import Any
 
-from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, Part, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.electorate import Electorate, Electorates
 from hamgr.core.messages import PastFence
 
@@ -19,7 +19,8 @@ def state_to_json(state: ClusterState) -> str:
             "view": state.stamp.view,
             "coordinator": state.coordinator,
             "roster": [
-                [entry.node, str(entry.incarnation), entry.standing.value, entry.reset_ms] for entry in state.roster
+                [entry.node, str(entry.incarnation), entry.standing.value, entry.reset_ms]
+                for entry in map(RosterEntry.as_written, state.roster)
             ],
             # Beside the roster: what wrote and reads it without them goes on doing so.
             "machines": {entry.node: str(entry.machine) for entry in state.roster if entry.machine},
@@ -35,6 +36,10 @@ def state_to_json(state: ClusterState) -> str:
             "arbiter": state.arbiter,
             "next_arbiter": state.next_arbiter,
             "failures": [astuple(failure) for failure in state.failures],
+            "parts": [astuple(part) for part in state.parts],
+            "network": state.network,
+            "spared": state.spared,
+            "upgraded": state.upgraded,
             "voters": _voters_to_json(state.electorates.current),
             "coming_voters": _voters_to_json(state.electorates.coming),
         }
@@ -58,7 +63,7 @@ def state_from_json(text: str) -> ClusterState:
                 sum(reset_ms),
                 int(machines.get(node, 0)),
                 tuple(untold.get(node, ())),
-            )
+            ).as_read()
             for node, incarnation, word, *reset_ms in found["roster"]
         ),
         tuple((group, node) for group, node in found["pins"]),
@@ -75,6 +80,10 @@ def state_from_json(text: str) -> ClusterState:
         arbiter=found.get("arbiter", ""),
         next_arbiter=found.get("next_arbiter", ""),
         failures=tuple(Failure(*failure) for failure in found.get("failures", ())),
+        parts=tuple(Part(node, tuple(groups), ending) for node, groups, ending in found.get("parts", ())),
+        network=found.get("network", False),
+        spared=tuple(found.get("spared", ())),
+        upgraded=tuple(found.get("upgraded", ())),
     )
 
 

@@ -28,6 +28,9 @@ LONGEST_WAIT = 4
 LOOK_AGAIN = 30.0
 """Seconds between two looks at a group that can't be stopped, and that hamgr did not start: somebody may mend it."""
 
+LOOK_IN_MAINTENANCE = 10.0
+"""Seconds between two looks at a group in a maintenance of its own that does not run here: somebody may start it."""
+
 
 class Instruction(enum.Enum):
     """What the coordinator of this epoch said about a group.
@@ -143,6 +146,9 @@ class OwnGroups:
         """This node holds its lease and is fit to run something."""
         self.hands_off = False
         """In maintenance, as it is on disk here, nothing is started or stopped, whatever fails."""
+        self.left_alone: frozenset[str] = frozenset()
+        """The same for some groups, by the maintenance of a node or a group."""
+        self._worked_on: frozenset[str] = frozenset()
         self.epoch_at = 0.0
         """When the clock of `now` began, in seconds since 1970: for people."""
 
@@ -173,20 +179,35 @@ class OwnGroups:
         return not any(group.active and not group.untold for group in self.groups.values())
 
     @property
+    def managed_stopped(self) -> bool:
+        """As `ours_stopped`, but for the groups that are left alone."""
+        if not self.left_alone:
+            return self.ours_stopped
+        return all(group.may_change or name in self.left_alone for name, group in self.groups.items())
+
+    @property
+    def left_running(self) -> tuple[str, ...]:
+        return tuple(name for name in sorted(self.left_alone) if not self.groups[name].may_change)
+
+    def is_hands_off(self, name: str) -> bool:
+        """In any maintenance."""
+        return self.hands_off or name in self.left_alone
+
+    @property
     def probed(self) -> bool:
         return all(group.probed for group in self.groups.values())
 
     def may_mend(self, name: str) -> bool:
         """It runs here by an order of this epoch, and it is not in hands of ours that stop or probe it."""
         group = self.groups[name]
-        ordered = group.instruction is Instruction.RUN and not group.barred
-        return ordered and not self.hands_off and group.state is GroupState.STARTED and group.busy is Busy.IDLE
+        ordered = group.instruction is Instruction.RUN and not group.barred and not self.is_hands_off(name)
+        return ordered and group.state is GroupState.STARTED and group.busy is Busy.IDLE
 
     def released(self, name: str) -> bool:
         """It is stopped here, and shall stay so."""
         group = self.groups[name]
         idle = group.state is GroupState.STOPPED and group.busy is Busy.IDLE
-        return idle and group.instruction is Instruction.RELEASE and not self.hands_off
+        return idle and group.instruction is Instruction.RELEASE and not self.is_hands_off(name)
 
     def reports(self) -> tuple[GroupReport, ...]:
         failed = sorted((group.failure_at, name) for name, group in self.groups.items() if group.failure)
@@ -257,29 +278,48 @@ class OwnGroups:
         until all is stopped."""
         if self.hands_off:
             return
+        managed = {name: group for name, group in self.groups.items() if name not in self.left_alone}
         # One that can't be stopped is not waited for.
-        running = (one for one in self.groups.values() if one.active and one.state is not GroupState.STOP_FAILED)
+        running = (one for one in managed.values() if one.active and one.state is not GroupState.STOP_FAILED)
         needed = {leader for one in running for leader in one.spec.after}
-        for name, group in self.groups.items():
+        for name, group in managed.items():
             group.instruction = Instruction.RELEASE
             busy = group.busy is Busy.STOP or group.state is GroupState.STOP_FAILED
             if group.active and not busy and name not in needed:
                 self._stop(now, name, group, reason)
 
-    def leave_alone(self, hands_off: bool) -> None:
+    def leave_alone(self, hands_off: bool, groups: Collection[str] = (), this_node: bool = False) -> None:
         """The maintenance begins or ends here. At its end every group is looked at, since orders that came meanwhile
-        were not obeyed, and humans were at work.
+        were not obeyed, and humans were at work. hands_off: it is one of the whole cluster. groups: these are in one of
+        their own, or of their node. this_node: it is in one.
 
         Nothing is started by such an order: our reports may have let the coordinator give the group to another since.
         """
-        ends = self.hands_off and not hands_off
+        before = list(self.groups) if self.hands_off else sorted(self.left_alone)
         self.hands_off = hands_off
-        for name, group in self.groups.items() if ends else ():
+        self._worked_on = frozenset(name for name in groups if name in self.groups)
+        self.left_alone = frozenset(self.groups) if this_node else self._worked_on
+        for name in self._worked_on:
+            group = self.groups[name]
+            group.look_at = min(group.look_at, self._next_look(self._outbox.now, group))
+            self._due = min(self._due, group.due)
+        for name in (one for one in before if not self.is_hands_off(one)):
+            group = self.groups[name]
             if group.state is GroupState.STOPPED and group.instruction is Instruction.RUN:
                 group.instruction = Instruction.NONE
-            if group.busy in (Busy.IDLE, Busy.PROBE) and group.state is not GroupState.STOP_FAILED:
-                group.busy = Busy.PROBE
-                self._outbox.act(Probe(name))
+            self.look(name)
+
+    def look(self, name: str) -> None:
+        """Probe it, unless a start or a stop will tell."""
+        group = self.groups[name]
+        if group.busy in (Busy.IDLE, Busy.PROBE) and group.state is not GroupState.STOP_FAILED:
+            group.busy = Busy.PROBE
+            self._outbox.act(Probe(name))
+
+    def _next_look(self, now: float, group: LocalGroup) -> float:
+        if group.spec.name in self._worked_on and group.state in (GroupState.STOPPED, GroupState.FAILED):
+            return now + LOOK_IN_MAINTENANCE
+        return now + LOOK_AGAIN if group.untold else float("inf")
 
     def cleanup(self, now: float, name: str) -> None:
         """An operator mended what was broken: forget the failures, try a failed stop again."""
@@ -289,7 +329,7 @@ class OwnGroups:
         group.restarts = 0
         group.detail = group.failure = ""
         self.changed = True
-        if group.state is GroupState.STOP_FAILED and not self.hands_off:
+        if group.state is GroupState.STOP_FAILED and not self.is_hands_off(name):
             self._stop(now, name, group, "an operator asked for another try")
         else:
             self._reconcile(now, name, group)
@@ -318,7 +358,7 @@ class OwnGroups:
             group.begun = False
         if before is GroupState.STOP_FAILED and state is GroupState.FAILED:
             self._set_state(group, GroupState.STOP_FAILED)  # it was only looked at again
-        group.look_at = now + LOOK_AGAIN if group.untold else float("inf")
+        group.look_at = self._next_look(now, group)
         if was_start or was_stop:
             self._ended(now, name, group, state)
         if state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
@@ -360,7 +400,7 @@ class OwnGroups:
             group.restarts = 0
         group.failed_at = now
         text = f"{name} failed on {self.me}: {group.detail}"
-        if self.hands_off:
+        if self.is_hands_off(name):
             self._outbox.tell(Kind.GROUP_FAILED, f"{text}; it is left as it is (maintenance)", self.me, name)
             return
         self._remember(now, group, group.detail)
@@ -383,7 +423,7 @@ class OwnGroups:
         group.failure, group.failure_at = words or "it said nothing", self.epoch_at + now
 
     def _reconcile(self, now: float, name: str, group: LocalGroup) -> None:
-        if self.hands_off:
+        if self.is_hands_off(name):
             return
         run = group.instruction is Instruction.RUN and not group.barred and self.may_start
         if group.state is GroupState.STOPPED and group.instruction is Instruction.RUN and not run:

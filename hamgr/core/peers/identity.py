@@ -54,9 +54,13 @@ class Life:
         return 0 not in (self.machine, other.machine) and self.machine != other.machine
 
 
+def runs_nothing(record: RosterEntry) -> bool:
+    return record.standing in OFF and not record.untold
+
+
 def last_at_work(record: RosterEntry) -> Life:
     """The last life of a node that was a member, if it is not known to be off."""
-    return Life() if record.standing in OFF else Life(record.incarnation, record.machine)
+    return Life() if runs_nothing(record) else Life(record.incarnation, record.machine)
 
 
 def succession(new: Life, known: Life, record: RosterEntry, off: bool, over: bool, double: bool) -> Succession:

@@ -21,13 +21,13 @@ from hamgr.core.cluster_state import RosterEntry
 from hamgr.core.messages import MICROSECOND, Echo, Heartbeat, microseconds
 from hamgr.core.peers.identity import (
     NOT_HEARD,
-    OFF,
     Life,
     Newcomer,
     OtherLives,
     OwnName,
     Succession,
     last_at_work,
+    runs_nothing,
     succession,
 )
 
@@ -253,8 +253,9 @@ class Membership:
     def _succeeds(self, now: float, peer: Peer, newcomer: Newcomer) -> list[Changed]:
         """Take the newcomer for this peer from now on, if it may be."""
         record = self.record(peer.name)
-        recorded_off = record.standing in OFF and record.incarnation == peer.incarnation
-        off = not peer.heard and (recorded_off or peer.liveness is Liveness.LEFT or peer.barrier_us > 0)
+        recorded_off = runs_nothing(record) and record.incarnation == peer.incarnation
+        left = peer.liveness is Liveness.LEFT and not self.farewells.get(peer.name, (0, ()))[1]
+        off = not peer.heard and (recorded_off or left or peer.barrier_us > 0)
         same_boot = abs(newcomer.offset_us - peer.offset_us) < microseconds(self.timing.keepalive)
         over = same_boot or not peer.heard or now >= peer.heard_at + self.quiet_time
         double = peer.others.is_double(newcomer.life, peer.life)

@@ -100,7 +100,7 @@ class Room:
 
     def _there(self, node: str, but: Collection[str], present: bool) -> list[str]:
         held = [name for name, where in self._held.items() if where == node and name not in but] if present else []
-        return self._placed[node] + held
+        return [name for name in self._placed[node] if name not in but] + held
 
     def _used(self, names: Iterable[str]) -> Counter[str]:
         used: Counter[str] = Counter()

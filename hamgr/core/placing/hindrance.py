@@ -5,10 +5,11 @@ Placement goes by it, operators' requests are refused with it, and the status ex
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from hamgr.core.cluster import GroupSpec, GroupState
+from hamgr.core.cluster import ClusterSpec, GroupSpec, GroupState
+from hamgr.core.cluster_state import Part
 from hamgr.core.messages import GroupReport
 from hamgr.core.placing.capacity import Room
 
@@ -79,3 +80,40 @@ def refusals(node: str, reports: Iterable[GroupReport], held: Collection[str], w
         elif report.unready and (name in held or not report.soon):
             found[name] = f"{node} is not ready for it: {report.unready}"
     return found
+
+
+def in_maintenance(part: Part) -> str:
+    """Why hamgr does nothing with this node or group."""
+    return f"{part.name} is in maintenance ({part.command('off')})"
+
+
+def refused_for_maintenance(
+    spec: ClusterSpec, node: str, left_alone: Mapping[str, Part], owners: Mapping[str, str]
+) -> dict[str, str]:
+    """The groups that may not come to this node: those in maintenance, and those to which one that is there would have
+    to give way."""
+    found = {}
+    for name, part in left_alone.items():
+        for other in spec.group(name).apart_from if owners.get(name) == node else ():
+            if owners.get(other) != node:
+                found[other] = f"it never runs beside {name}, and {in_maintenance(part)}"
+    return found | {name: in_maintenance(part) for name, part in left_alone.items()}
+
+
+def kept_for_maintenance(
+    order: Sequence[GroupSpec], left_alone: Mapping[str, Part], owners: Mapping[str, str], started: Collection[str]
+) -> dict[str, str]:
+    """The groups that don't leave their nodes while they run there, with the reason. A group in maintenance needs them
+    and can't follow; or they could not start again without it. order: each behind those that it looks at."""
+    found: dict[str, str] = {}
+    for group in reversed(order) if left_alone else ():
+        name, why = group.name, ""
+        if name not in owners:
+            continue
+        if name in left_alone:
+            why = f"it is tied to {name}, and {in_maintenance(left_alone[name])}"
+        elif down := [one for one in group.after if one in left_alone and one not in started]:
+            found[name] = f"it is tied to {down[0]}, and {in_maintenance(left_alone[down[0]])}"
+        if why := why or found.get(name, ""):
+            found |= dict.fromkeys((*group.together_with, *group.after), why)
+    return {name: why for name, why in found.items() if name in owners}

@@ -31,7 +31,8 @@ class Situation:
 
     owners: group -> the member that has it, in whatever state. pins: group -> where an operator wants it. judged: False
     while the members' health may still change; until then a group stays where it is. failback_closed: the groups that
-    don't go home now. too_new: group -> the nodes to which it does not go home yet.
+    don't go home now. too_new: group -> the nodes to which it does not go home yet. fixed: group in maintenance ->
+    its place, "" for none. kept: group -> why it does not leave its owner.
     """
 
     candidates: Mapping[str, Candidate]
@@ -40,6 +41,8 @@ class Situation:
     judged: bool = True
     failback_closed: frozenset[str] = frozenset()
     too_new: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    fixed: Mapping[str, str] = field(default_factory=dict)
+    kept: Mapping[str, str] = field(default_factory=dict)
 
 
 class Placing:
@@ -57,6 +60,8 @@ class Placing:
         self.targets = targets
         self._moving = {} if moving is None else moving
         self.room = Room(layout.spec, situation.owners, layout.together)
+        for group, node in situation.fixed.items():
+            self.room.place(group, node)  # first, since it gives way to nobody
 
     def turns(self) -> Iterator[GroupSpec]:
         """The groups, in the order in which they are to be placed."""
@@ -66,11 +71,14 @@ class Placing:
     def settle(self, group: str, node: str) -> None:
         """The group gets this node, or none."""
         self.targets[group] = node
-        self.room.place(group, node)
+        if group not in self.situation.fixed:
+            self.room.place(group, node)
 
     def hindrance(self, group: GroupSpec, node: str) -> str:
         """Why this node can't run the group beside those that are placed; "" if it can."""
-        return hindrance(group, node, self.situation.candidates.get(node), self.targets, self.room)
+        situation = self.situation
+        kept = situation.kept.get(group.name, "") if node != situation.owners.get(group.name) else ""
+        return hindrance(group, node, situation.candidates.get(node), self.targets, self.room) or kept
 
     def why_not(self, group: GroupSpec, node: str) -> str:
         """Why a node that did not get the group did not."""
@@ -82,6 +90,8 @@ class Placing:
 
     def choose(self, group: GroupSpec) -> str:
         """The best node for it, "" for none; another one than where it is only if there is room."""
+        if group.name in self.situation.fixed:
+            return self.situation.fixed[group.name]
         if not group.enabled:
             return ""
         able = self.able(group)

@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from hamgr.core.cluster import GroupState
 from hamgr.core.epochs import is_overriding
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.placing.capacity import bundles
-from hamgr.core.placing.hindrance import Candidate, refusals
+from hamgr.core.placing.hindrance import (
+    Candidate,
+    in_maintenance,
+    kept_for_maintenance,
+    refusals,
+    refused_for_maintenance,
+)
 from hamgr.core.placing.placement import Layout, Placing, Situation
 from hamgr.core.reign.draft import Draft
 from hamgr.core.reign.evidence import Evidence
 from hamgr.core.reign.failback_delays import FailbackDelays
+from hamgr.core.reign.group_ties import is_started
 from hamgr.core.reign.health_scores import HealthScores
+from hamgr.core.reign.left_alone import place_of
 from hamgr.core.reign.view import View
 
 
@@ -82,12 +90,29 @@ class Allocation:
 
     def _situation(self, candidates: dict[str, Candidate]) -> Situation:
         owners = {group.name: owner for group in self._me.spec.groups if (owner := self._holder(group.name))}
-        return Situation(
+        found = Situation(
             candidates, owners, self._draft.pins, self._health.judged, self.failback_closed, self._delays.too_new
+        )
+        return self._with_maintenance(found) if self._draft.state.parts else found
+
+    def _with_maintenance(self, plain: Situation) -> Situation:
+        spec, owners, parts = self._me.spec, plain.owners, self._draft.state.left_alone()
+        alone = {group.name: parts[group.name] for group in spec.groups if group.name in parts}
+        started = {name for name in alone if is_started(name, self._view.members)}
+        return replace(
+            plain,
+            candidates={
+                node: replace(one, refused={**one.refused, **refused_for_maintenance(spec, node, alone, owners)})
+                for node, one in plain.candidates.items()
+            },
+            fixed={name: place_of(spec, name, owners, self.targets.get(name, "")) for name in alone},
+            kept=kept_for_maintenance(self._layout.order, alone, owners, started),
         )
 
     def _passed_over(self, node: str) -> str:
         """Why a member that may run groups is given none for now."""
+        if part := self._draft.state.part_of(node):
+            return in_maintenance(part)
         if self._view.outdated(node):
             return f"{node} does not run configuration {self._draft.state.config.version} yet"
         if is_overriding(self._draft.state.stamp.epoch) and node != self._me.name:

@@ -72,14 +72,17 @@ class Approvals:
         elif target not in ("", pin, last) and last and not self._on_standby(last):
             question = self._question(group, last, target)
         if not question:
-            self.questions.pop(name, None)
-            self.proposed.pop(name, None)
+            self.drop_question(name)
             return target
         if self.proposed.get(name) != target:
             self._outbox.tell(Kind.TAKEOVER_ASKED, question, last, name, target=target)
         self.proposed[name] = target
         self.questions[name] = question
         return ""
+
+    def drop_question(self, group: str) -> None:
+        self.questions.pop(group, None)
+        self.proposed.pop(group, None)
 
     def may_start(self, group: str, node: str, known: Callable[[Stamp], bool]) -> bool:
         """Whether it is known to whoever may be coordinator next that the group runs there from now on: else that

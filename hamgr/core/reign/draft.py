@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import TypedDict, Unpack
 
 from hamgr.core.cluster import ClusterSpec
-from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, RosterEntry, Shot, Stamp, Standing
+from hamgr.core.cluster_state import ClusterState, ConfigStamp, Failure, Part, RosterEntry, Shot, Stamp, Standing
 from hamgr.core.electorate import Electorates
 
 
@@ -24,6 +24,10 @@ class Amendment(TypedDict, total=False):
     arbiter: str
     next_arbiter: str
     failures: tuple[Failure, ...]
+    parts: tuple[Part, ...]
+    network: bool
+    spared: tuple[str, ...]
+    upgraded: tuple[str, ...]
 
 
 class Draft:

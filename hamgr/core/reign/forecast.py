@@ -9,7 +9,7 @@ import dataclasses
 from collections.abc import Collection, Mapping
 
 from hamgr.core.cluster import GroupSpec, Mode
-from hamgr.core.placing.hindrance import Candidate
+from hamgr.core.placing.hindrance import Candidate, in_maintenance
 from hamgr.core.placing.placement import Placing, Situation, candidates_of
 from hamgr.core.reign.coordinator import Coordinator
 
@@ -27,13 +27,19 @@ def stopped_by_standby(coordinator: Coordinator, node: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for group in after.turns():
         name = group.name
-        if not coordinator.view.owner(name) or not before.targets[name]:
+        if not coordinator.view.owner(name) or not before.targets[name] or name in now.fixed:
             continue
         if not after.targets[name]:
             found[name] = _nobody_else(coordinator, after, group, node)
         elif gone := [leader for leader in group.after if leader in found]:
             found[name] = f"it runs after {' and '.join(gone)}"
     return found
+
+
+def left_alone_on(coordinator: Coordinator, node: str) -> dict[str, str]:
+    """The groups that stay on this member whatever it is told, with the reason."""
+    member, parts = coordinator.members[node], coordinator.draft.state.left_alone()
+    return {name: in_maintenance(part) for name, part in parts.items() if member.may_run(name)}
 
 
 def _restarted(coordinator: Coordinator, after: Placing) -> set[str]:
@@ -65,7 +71,7 @@ def given_up(coordinator: Coordinator, node: str, groups: Collection[str]) -> tu
     candidates[node] = dataclasses.replace(here, refused=refused)
     pins = {group: wanted for group, wanted in now.pins.items() if group not in groups}
     after = _tried(coordinator, dataclasses.replace(now, candidates=candidates, pins=pins))
-    moves = {name: after.targets[name] for name in groups if after.targets[name]}
+    moves = {name: after.targets[name] for name in groups if after.targets[name] and name not in now.fixed}
     stuck = {
         name: _nobody_else(coordinator, after, coordinator.spec.group(name), node)
         for name in groups
@@ -78,7 +84,8 @@ def kept_from(coordinator: Coordinator, node: str, groups: Collection[str]) -> d
     """Why those of these groups that would not come to this node, though an operator wants them there, don't."""
     now = coordinator.allocation.situation()
     after = _tried(coordinator, dataclasses.replace(now, pins={**now.pins, **dict.fromkeys(groups, node)}))
-    return {name: after.why_not(coordinator.spec.group(name), node) for name in groups if after.targets[name] != node}
+    kept = [name for name in groups if after.targets[name] != node or name in now.fixed]
+    return {name: after.why_not(coordinator.spec.group(name), node) for name in kept}
 
 
 def without_reserve(coordinator: Coordinator) -> dict[str, str]:
@@ -92,12 +99,12 @@ def without_reserve(coordinator: Coordinator) -> dict[str, str]:
     found: dict[str, str] = {}
     for dead in sorted(set(now.owners.values())):
         others = {name: node for name, node in now.owners.items() if node != dead}
-        placing = coordinator.allocation.placing_with(dataclasses.replace(now, owners=others), {}, {})
+        placing = coordinator.allocation.placing_with(dataclasses.replace(now, owners=others, kept={}), {}, {})
         for name, node in others.items():
             placing.settle(name, node)
         for group in placing.turns():
             nodes = [node for node in candidates_of(coordinator.spec, group) if node != dead]
-            if now.owners.get(group.name) != dead or not nodes or not group.enabled:
+            if now.owners.get(group.name) != dead or not nodes or not group.enabled or group.name in now.fixed:
                 continue
             reasons = []
             for node in nodes:
@@ -136,7 +143,7 @@ def _after_asking(coordinator: Coordinator, placing: Placing, group: GroupSpec) 
     """A group that is not moved without a human's word stays where it is, be it nowhere."""
     name, target = group.name, placing.choose(group)
     pins: Mapping[str, str] = placing.situation.pins
-    if target in ("", pins.get(name)):
+    if target in ("", pins.get(name)) or name in placing.situation.fixed:
         return target
     if name in coordinator.approvals.questions:
         return ""
@@ -147,4 +154,4 @@ def _after_asking(coordinator: Coordinator, placing: Placing, group: GroupSpec) 
 def _nobody_else(coordinator: Coordinator, placing: Placing, group: GroupSpec, node: str) -> str:
     others = [name for name in candidates_of(coordinator.spec, group) if name != node]
     reasons = [placing.why_not(group, name) for name in others]
-    return ", ".join(reasons) or f"{node} is its only node"
+    return ", ".join(dict.fromkeys(reasons)) or f"{node} is its only node"

@@ -62,6 +62,18 @@ class Granting:
                 self._ask_release(name, node, target)
         return self._not_yet(group, target, grant) or self._let_run(group, target, grant)
 
+    def leave_alone(self, group: GroupSpec, grants: Mapping[str, Grant]) -> None:
+        """The group is in maintenance: whoever has it keeps it, and nobody gets it."""
+        name, placing = group.name, self._allocation.placing
+        placing.settle(name, placing.choose(group))
+        self._approvals.drop_question(name)
+        for node, grant in grants.items():
+            member = self._view.members[node]
+            if not self._evidence.awaited(node, member, name):
+                grant.revoke(name)
+                if member.has(name):
+                    grant.let_keep(name)
+
     def _place(self, now: float, group: GroupSpec) -> str:
         name, placing = group.name, self._allocation.placing
         target = placing.choose(group)
@@ -74,7 +86,8 @@ class Granting:
 
     def _revoke(self, name: str, target: str, first: Collection[str], grants: Mapping[str, Grant]) -> None:
         """Take the group from those who shall not run it now. first: the groups before it that move."""
-        needed = still_run(self._followers[name], self._view.members)
+        fixed = self._allocation.placing.situation.fixed  # they won't stop, so it is no use waiting for them
+        needed = still_run((one for one in self._followers[name] if one not in fixed), self._view.members)
         for node, grant in grants.items():
             member = self._view.members[node]
             runs = member.has(name) and grant.holds(name)

@@ -12,6 +12,7 @@ from hamgr.core.reign.allocation import Allocation
 from hamgr.core.reign.draft import Draft
 from hamgr.core.reign.evidence import Evidence
 from hamgr.core.reign.granting import Granting
+from hamgr.core.reign.left_alone import waits_of
 from hamgr.core.reign.members import Grant, MemberRecord
 from hamgr.core.reign.stuck import Stuck
 from hamgr.core.reign.view import View
@@ -48,11 +49,16 @@ class Orders:
         self._allocation.begin_round(now)
         if self._draft.state.maintenance:
             return self._leave_alone()
-        self._alarms.split_brain(groups, members)
+        alone = self._draft.state.left_alone()
+        self._alarms.split_brain((group for group in groups if group.name not in alone), members)
         self._granting.begin_round()
         grants = {node: Grant(set(member.run), set(member.keep)) for node, member in members.items()}
         for group in self._allocation.placing.turns():
-            self.waits[group.name] = self._granting.decide(now, group, grants)
+            if part := alone.get(group.name):
+                self._granting.leave_alone(group, grants)
+                self.waits[group.name] = waits_of(group.name, part, self._draft.state, members)
+            else:
+                self.waits[group.name] = self._granting.decide(now, group, grants)
         self.waits.update(self._stuck.waits())
         return {node: self._give(node, grant) for node, grant in grants.items() if _is_news(members[node], grant)}
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hamgr.core.cluster import GroupSpec, Placement
-from hamgr.core.placing.hindrance import hindrance
+from hamgr.core.placing.hindrance import hindrance, in_maintenance
 from hamgr.core.placing.placement import candidates_of
 from hamgr.core.reign.coordinator import Coordinator
 
@@ -11,6 +11,8 @@ from hamgr.core.reign.coordinator import Coordinator
 def why(coordinator: Coordinator, group: GroupSpec) -> tuple[str, ...]:
     """Why it runs, or is to run, on its node, and why not on each of the others."""
     target = coordinator.allocation.targets.get(group.name, "")
+    if part := coordinator.draft.state.left_alone().get(group.name):
+        return (in_maintenance(part),)
     if not group.enabled:
         return ("enabled = false in the configuration",)
     if not target:

@@ -15,7 +15,7 @@ from hamgr.core.effects import Kind
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.placing.balance import Move, is_movable, moves
-from hamgr.core.placing.hindrance import hindrance
+from hamgr.core.placing.hindrance import hindrance, in_maintenance
 from hamgr.core.placing.placement import candidates_of
 from hamgr.core.reign.allocation import Allocation
 from hamgr.core.reign.draft import Draft
@@ -38,7 +38,7 @@ class Rebalancing:
         wanted = scope or [group.name for group in self._me.spec.groups if group.name not in pinned]
         placed = {group: node for group, node in self._allocation.targets.items() if node in self._view.members}
         able = {group.name: self._able(group) for group in self._me.spec.groups}
-        return moves(self._me.spec, placed, able, wanted)
+        return moves(self._me.spec, placed, able, set(wanted).difference(self._allocation.placing.situation.kept))
 
     def _able(self, group: GroupSpec) -> list[str]:
         """Who can run it, whatever runs beside it; of a spread group, those of the best health: elsewhere it would not
@@ -53,9 +53,13 @@ class Rebalancing:
 
     def fixed(self, scope: Collection[str]) -> Iterator[str]:
         """Why groups are not moved though they are named, or by all rights would be: in sentences."""
+        alone = {name: in_maintenance(part) for name, part in self._draft.state.left_alone().items()}
+        stays = {**self._allocation.placing.situation.kept, **alone}
         for group in self._me.spec.groups:
             wanted = self._draft.pinned(group.name)
-            if group.name not in scope and wanted and is_movable(group) and not scope:
+            if group.name in stays and (group.name in scope or (is_movable(group) and not scope)):
+                yield f"{group.name} stays: {stays[group.name]}"
+            elif group.name not in scope and wanted and is_movable(group) and not scope:
                 yield f"{group.name} stays: an operator wants it on {wanted} (hamgr rebalance {group.name})"
             elif group.name in scope and group.together_with:
                 yield f"{group.name} goes where {' and '.join(group.together_with)} goes: name that group"
@@ -72,7 +76,8 @@ class Rebalancing:
             return "the health of the nodes has changed just now"
         if unsure := self._evidence.unsure():
             return "; ".join(unsure)
-        for group in self._me.spec.groups:
+        alone = self._draft.state.left_alone()
+        for group in (one for one in self._me.spec.groups if one.name not in alone):
             target = self._allocation.targets.get(group.name, "")
             there = self._view.members.get(target)
             if target and (there is None or there.state(group.name) is not GroupState.STARTED):

@@ -19,6 +19,7 @@ from hamgr.core.peers.mesh import Mesh
 from hamgr.core.placing.hindrance import resting
 from hamgr.core.reign.draft import Draft
 from hamgr.core.reign.fence_plans import FencePlans, PlanState
+from hamgr.core.reign.left_alone import with_found_groups
 from hamgr.core.reign.members import MemberRecord
 from hamgr.core.reign.watchdogs import Watchdogs
 
@@ -36,6 +37,7 @@ class OwnFacts(NamedTuple):
     stored: Stamp = Stamp()
     reset_ms: int = 0
     outdated: bool = False
+    leaving: bool = False
 
 
 @dataclass(eq=False, repr=False)
@@ -79,17 +81,50 @@ class View:
             if self._follows(peer):
                 self._admit(peer.name, peer.incarnation, peer.machine)
         self._draft.unpin({group for group, node in self._draft.pins.items() if not self._may_keep_pin(group, node)})
+        if parts := self._draft.state.parts:
+            self._draft.amend(parts=tuple(with_found_groups(part, self.members) for part in parts))
+        self._count_watchdogs()
+
+    def _count_watchdogs(self) -> None:
+        sparing = self._to_be_spared()
+        if spared := self._draft.state.spared:
+            self._draft.amend(spared=tuple(name for name in spared if name in sparing))
         if self._draft.state.maintenance:
             self._watchdogs.take_back()
         else:
-            self._watchdogs.note(self.said_of_disks())
+            said = self.said_of_disks()
+            self._watchdogs.note((name, 0 if name in sparing else reset, stored) for name, reset, stored in said)
+
+    def _to_be_spared(self) -> list[str]:
+        """See `hamgr.core.reign.watchdogs`. Not a node with a wiped disk: it may have confirmed a later state."""
+        state, found = self._draft.state, []
+        for name in self._me.spec.names if state.network or state.parts else ():
+            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
+            if self._draft.standing(name) is not Standing.MEMBER or (beat is not None and not beat.initialised):
+                continue
+            leaves = name in self.members and (self._own.leaving if beat is None else beat.leaving)
+            if state.network or (leaves and any(map(self.members[name].has, state.left_alone()))):
+                found.append(name)
+        return found
+
+    def spare(self, known_to_quorum: Callable[[], bool]) -> bool:
+        """Spare the nodes that shall be, once a quorum knows that their watchdogs don't count. True if that is news.
+        known_to_quorum: of the state on our own disk."""
+        draft = self._draft
+        ready = tuple(name for name in self._to_be_spared() if not draft.roster[name].reset_ms)
+        if ready == draft.state.spared or draft.state != draft.published:
+            return False
+        if self._own.stored != draft.published.stamp or not known_to_quorum():
+            return False
+        draft.amend(spared=ready)
+        return True
 
     def stamped(self, before: ClusterState, state: ClusterState) -> None:
         """A new cluster state was published."""
         stamp = state.stamp
         for member in self.members.values():
             member.named_in(stamp)
-        self._watchdogs.stamped(stamp, state.maintenance)
+        self._watchdogs.stamped(stamp, state.maintenance, state.spared)
         if _admitted(before) != _admitted(state) or stamp.view == 1:
             text = f"view {stamp.epoch}.{stamp.view}: {', '.join(self.members)}"
             self._outbox.tell(Kind.VIEW, text, self._me.name, members=" ".join(self.members))
@@ -113,6 +148,9 @@ class View:
             self._draft.enter(entry)
             self.members[node] = MemberRecord(incarnation, self._draft.published.stamp if known else Stamp())
             self.joined.append(node)
+            beat = self._membership.peers[node].heartbeat if node != self._me.name else None
+            others = [name for name in self._draft.state.upgraded if name != node and name in self._draft.roster]
+            self._draft.amend(upgraded=tuple(sorted([*others, node] if beat is None or beat.revision else others)))
 
     def _may_keep_pin(self, group: str, node: str) -> bool:
         """Not where the group failed: it would be brought back there as soon as that may be tried again."""
@@ -128,7 +166,8 @@ class View:
     def farewell(self, node: str, incarnation: int, untold: tuple[str, ...] = ()) -> None:
         self.members.pop(node, None)
         self._plans.forget(node)
-        self._draft.enter(RosterEntry(node, incarnation, Standing.LEFT, untold=untold))
+        machine = self._membership.peers[node].machine if untold else 0  # no copy of it can tell what runs there
+        self._draft.enter(RosterEntry(node, incarnation, Standing.LEFT, machine=machine, untold=untold))
 
     def inherit_farewells(self, farewells: Mapping[str, tuple[int, tuple[str, ...]]]) -> None:
         """Farewells that we heard as a follower: the last coordinator may not have recorded them anymore."""
@@ -210,6 +249,13 @@ class View:
                 yield name, self._own.reset_ms, self._own.stored
             elif beat is not None:
                 yield name, beat.reset_ms, beat.stored
+
+    def stored_by_members(self) -> bool:
+        """Each member has the newest cluster state on disk."""
+        return all(stored >= self._draft.published.stamp for _name, _reset, stored in self.said_of_disks())
+
+    def hears(self, node: str) -> bool:
+        return node in self._membership.alive()
 
     def outdated(self, node: str) -> bool:
         """It missed the configuration that the cluster runs, or is about to start anew with it."""

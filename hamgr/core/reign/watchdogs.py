@@ -3,15 +3,22 @@
 A daemon that ends in maintenance disarms its watchdog, and what it ran goes on. So the cluster state with which a
 maintenance begins, and which a quorum has before anybody ends in it (`hamgr.core.leaving`), takes all watchdogs back.
 Each counts again when its node has a state without maintenance on its disk, and says that its watchdog is armed.
+
+A node is *spared* when it may keep its groups without a lease: in a network maintenance, or when its daemon ends and
+leaves groups in maintenance behind. That takes two cluster states. The first takes its watchdog back. When a quorum has
+stored it, every later coordinator inherits that, and the second names the node in `spared`. So the node's own disk is
+proof enough, also after a restart in isolation. The watchdog counts again only when the node has confirmed a later
+state that does not spare it, and a disk never goes back. A version that does not know `spared` keeps this rule too.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from hamgr.core.cluster import ClusterSpec
 from hamgr.core.cluster_state import Stamp, Standing
+from hamgr.core.epochs import is_overriding
 from hamgr.core.peers.membership import Peer
 from hamgr.core.reign.draft import Draft
 
@@ -27,12 +34,13 @@ class Watchdogs:
         self._spec = spec
         self._draft = draft
         self._elected_at = elected_at
-        self._unattended_since: Stamp | None = None
-        """The first cluster state of this reign in which no maintenance is on, after the last one in which one was."""
+        self._unattended_since: dict[str, Stamp] = {}
+        """Node -> the cluster state of this reign since which no maintenance was on, and the node was not spared."""
 
-    def stamped(self, stamp: Stamp, maintenance: bool) -> None:
+    def stamped(self, stamp: Stamp, maintenance: bool, spared: Collection[str] = ()) -> None:
         """A new cluster state was made."""
-        self._unattended_since = None if maintenance else self._unattended_since or stamp
+        names = [] if maintenance else [name for name in self._draft.roster if name not in spared]
+        self._unattended_since = {name: self._unattended_since.get(name, stamp) for name in names}
 
     def take_back(self) -> None:
         """A maintenance is on."""
@@ -43,7 +51,7 @@ class Watchdogs:
     def note(self, said: Iterator[tuple[str, int, Stamp]]) -> None:
         """No maintenance is on; said: what each member says of its watchdog, and of the state on its disk."""
         for name, reset_ms, stored in said:
-            entry, since = self._draft.roster[name], self._unattended_since
+            entry, since = self._draft.roster[name], self._unattended_since.get(name)
             counts = entry.reset_ms > 0 or (since is not None and stored >= since)
             if entry.reset_ms != (reset_ms if counts else 0):
                 self._draft.enter(dataclasses.replace(entry, reset_ms=reset_ms if counts else 0))
@@ -64,6 +72,8 @@ class Watchdogs:
         timeout = self._spec.node(peer.name).watchdog_timeout
         if timeout is None or not self._is_watched(peer.name):
             return None
+        if is_overriding(self._draft.state.stamp.epoch):
+            return None  # no quorum told us its newest state, which may spare the node
         # Another coordinator may have kept the node's lease alive: for one lease after our election at most, since
         # its own had to run out by then; and the node's lasts one lease longer than that.
         last_lease_began = max(self._elected_at + timing.lease, peer.heard_at)

@@ -13,7 +13,7 @@ from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Forward
 from hamgr.core.placing.placement import candidates_of
 from hamgr.core.reign.coordinator import Coordinator
-from hamgr.core.reign.forecast import given_up, in_words, kept_from, stopped_by_standby
+from hamgr.core.reign.forecast import given_up, in_words, kept_from, left_alone_on, stopped_by_standby
 from hamgr.core.requests.moves import Moves, answer_by
 from hamgr.core.votes.leadership import Leadership
 
@@ -56,6 +56,11 @@ class Handovers:
         if wanted and forward.group not in ("", "all"):
             self._give_up(answer_by(now, forward), coordinator, requester, target, forward.group)
             return
+        stays = left_alone_on(coordinator, target) if wanted else {}
+        if stays and not forward.force:
+            text = f"hamgr can't move {in_words(stays)}. To move only the other groups: hamgr standby {target} --force"
+            self._answers.answer(requester, False, text)
+            return
         stops = stopped_by_standby(coordinator, target) if wanted else {}
         if stops and not forward.force:
             forced = f"hamgr standby {target} --force"
@@ -70,9 +75,8 @@ class Handovers:
         if asked is not None:
             self._end(target, False, f"somebody ran `hamgr {forward.verb} {target}` meanwhile")
         runs = [group.name for group in self._me.spec.groups if group.enabled and member.may_run(group.name)]
-        leaves = tuple(
-            name for name in runs if wanted and name not in stops and not coordinator.draft.state.maintenance
-        )
+        moves = wanted and not coordinator.draft.state.maintenance
+        leaves = tuple(name for name in runs if moves and name not in stops and name not in stays)
         until = answer_by(now, forward)
         self._standbys[target] = _Standby(wanted, until, [requester], command, leaves, in_words(stops))
         if target == self._me.name:

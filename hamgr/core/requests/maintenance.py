@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from hamgr.core.cluster_state import ClusterState
 from hamgr.core.effects import Kind
 from hamgr.core.events import Verb
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers, Requester
-from hamgr.core.local.disk import Disk
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Forward
-from hamgr.core.peers.membership import Membership
 from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.requests.validation import listed
+from hamgr.core.votes.arbitration import Arbitration
 from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
 
@@ -37,44 +38,60 @@ class Maintenance:
     _me: ThisNode
     _outbox: Outbox
     _agenda: Agenda
-    _disk: Disk
     _election: Election
-    _membership: Membership
     _leadership: Leadership
+    _arbitration: Arbitration
     _answers: Answers
 
     def __post_init__(self) -> None:
         self._wish: _Wish | None = None
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
-        wanted = forward.verb == Verb.MAINTENANCE_ON.value
-        if self._me.only_watches and not wanted:
-            self._answers.answer(requester, False, f"{self._me.name} is in a change-over: hamgr changeover status")
+        verb, state = Verb(forward.verb), coordinator.draft.state
+        wanted = verb in (Verb.MAINTENANCE_ON, Verb.NETWORK_MAINTENANCE_ON)
+        if refusal := self._refusal(coordinator, verb, wanted):
+            self._answers.answer(requester, False, refusal)
             return
-        lost = coordinator.evidence.lost()
-        if lost and not wanted:
-            names = ", ".join(lost)
-            text = f"{names} would be fenced: start hamgrd there first, or run `hamgr fence ack` if it is off"
-            self._answers.answer(requester, False, text)
-            return
-        if coordinator.draft.state.proposed.version:
-            self._answers.answer(requester, False, "a configuration is being pushed: look at `hamgr status`")
-            return
-        coordinator.draft.amend(pushing=False)
-        if wanted != coordinator.draft.state.maintenance:
+        network = verb is Verb.NETWORK_MAINTENANCE_ON or (wanted and state.network)
+        if (wanted, network) != (state.maintenance, state.network):
             who = forward.operator or "an operator"
             what = "begins: nothing is started, stopped or fenced" if wanted else "ends"
-            self._outbox.tell(Kind.MAINTENANCE, f"maintenance {what} ({who})", operator=forward.operator)
-        coordinator.draft.amend(maintenance=wanted)
+            text = f"network maintenance {what}, and no node is reset" if network else f"maintenance {what}"
+            self._outbox.tell(Kind.MAINTENANCE, f"{text} ({who})", operator=forward.operator)
+        coordinator.draft.amend(maintenance=wanted, network=network, pushing=False)
         if self._wish is None or self._wish.wanted is not wanted:
             self._overtaken(f"meanwhile somebody ran `hamgr maintenance {'on' if wanted else 'off'}`")
             self._wish = _Wish(wanted, now + PATIENCE, [])
         self._wish.until = now + PATIENCE
         self._wish.requesters.append(requester)
 
+    def _refusal(self, coordinator: Coordinator, verb: Verb, wanted: bool) -> str:
+        state = coordinator.draft.state
+        if self._me.only_watches and not wanted:
+            return f"{self._me.name} is in a change-over: hamgr changeover status"
+        if verb is Verb.NETWORK_MAINTENANCE_OFF and state.maintenance and not state.network:
+            return "this maintenance is not one of the network; to end it: hamgr maintenance off"
+        if not wanted and (lost := coordinator.evidence.lost()):
+            return f"{', '.join(lost)} would be fenced: start hamgrd there first, or run `hamgr fence ack` if it is off"
+        if state.proposed.version or (state.pushing and verb is Verb.NETWORK_MAINTENANCE_ON):
+            return "a configuration is being pushed: look at `hamgr status`"
+        return self.too_old(coordinator) if verb is Verb.NETWORK_MAINTENANCE_ON else ""
+
+    def too_old(self, coordinator: Coordinator) -> str:
+        """Why only the plain maintenance is possible; "" if all that keep the cluster state know the others too."""
+        spec, said = self._me.spec, self._arbitration.said
+        old = [name for name in spec.names if name not in coordinator.draft.state.upgraded]
+        old += ["the arbiter"] if spec.arbiter and (said is None or not said.revision) else []
+        if not old:
+            return ""
+        return (
+            f"{', '.join(old)} may run an older hamgr, which would forget this maintenance:"
+            " upgrade and start it there, or use plain `hamgr maintenance on`"
+        )
+
     def end(self, now: float, coordinator: Coordinator, why: str) -> None:
         """What began it is over."""
-        coordinator.draft.amend(maintenance=False, pushing=False)
+        coordinator.draft.amend(maintenance=False, network=False, pushing=False)
         self._overtaken(f"meanwhile the maintenance ended: {why}")
         self._wish = _Wish(False, float("inf"), [])
         self._outbox.tell(Kind.MAINTENANCE, f"maintenance ends: {why}")
@@ -86,15 +103,12 @@ class Maintenance:
         wish, coordinator = self._wish, self._leadership.coordinator
         if wish is None or coordinator is None or coordinator.draft.published.maintenance is not wish.wanted:
             return
-        stored = [self._disk.state.stamp]
-        for name in coordinator.members:
-            beat = self._membership.peers[name].heartbeat if name != self._me.name else None
-            if beat is not None:
-                stored.append(beat.stored)
-        if min(stored) < coordinator.draft.published.stamp:
+        state = coordinator.draft.published
+        unspared = coordinator.draft.state.network and not (state.network and {*coordinator.members} <= {*state.spared})
+        if unspared or not coordinator.view.stored_by_members():
             return
         self._wish = None
-        self._answer(wish, True, "maintenance is on" if wish.wanted else "maintenance is over")
+        self._answer(wish, True, _begun(coordinator) if wish.wanted else f"maintenance is over{what_stays(state)}")
         if not wish.wanted:
             self._leadership.later_epoch(now, self._election.epoch + 1)
 
@@ -114,3 +128,20 @@ class Maintenance:
         for requester in wish.requesters:
             self._answers.answer(requester, done, text)
         wish.requesters.clear()
+
+
+def _begun(coordinator: Coordinator) -> str:
+    if not coordinator.draft.state.network:
+        return "maintenance is on"
+    away = [name for name in coordinator.spec.names if name not in coordinator.members]
+    but = f"; {', '.join(away)} is not online, and may not know of it" if away else ""
+    return f"network maintenance is on: no node is reset when it loses the others{but}"
+
+
+def what_stays(state: ClusterState) -> str:
+    """What to add to the news that one maintenance is over."""
+    if state.maintenance:
+        return "; the whole cluster is still in maintenance (hamgr maintenance off)"
+    if not state.parts:
+        return ""
+    return f"; still in maintenance: {listed([part.name for part in state.parts])} ({state.parts[0].command('off')})"

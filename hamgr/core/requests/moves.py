@@ -84,7 +84,7 @@ class Moves:
         runs = bool(owner) and coordinator.members[owner].state(group) is GroupState.STARTED
         if runs and owner == (target or owner) and owner != move.leaving:
             move.runs[group] = owner
-        elif coordinator.draft.state.maintenance:
+        elif coordinator.draft.state.maintenance or group in coordinator.allocation.placing.situation.fixed:
             move.fails[group] = f"{group} is not moved: a maintenance began meanwhile"
         elif not owner and (gone := self._gone(coordinator, group)):
             move.fails[group] = f"{group} does not run: it runs after {' and '.join(gone)}, for which there is no node"

@@ -27,6 +27,7 @@ from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Forward
 from hamgr.core.peers.membership import Membership, Peer
+from hamgr.core.placing.hindrance import in_maintenance
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.votes.leadership import Leadership
@@ -139,7 +140,9 @@ class Pushing:
             refusal = "the last push has not finished: look at `hamgr status`"
         elif coordinator.draft.state.maintenance:
             refusal = "a maintenance is on: hamgr maintenance off"
-        elif lost := coordinator.evidence.lost():
+        elif parts := coordinator.draft.state.parts:
+            refusal = in_maintenance(parts[0])
+        elif lost := _may_run_something(coordinator, removed):
             names = ", ".join(lost)
             refusal = f"{names} may run something: start hamgrd there, or fence the node (hamgr fence, hamgr fence ack)"
         elif self._two_would_part(coordinator, removed):
@@ -192,7 +195,7 @@ class Pushing:
                 self._go_on_with_own(now, coordinator, self._push)
             else:
                 self._go_on_with_inherited(now, coordinator)
-        elif self._push is not None and coordinator.draft.state.maintenance:
+        elif self._push is not None and (coordinator.draft.state.maintenance or coordinator.draft.state.parts):
             self._give_back("a maintenance began meanwhile: nothing is changed")
         elif self._push is not None:
             self._propose(now, coordinator, self._push)
@@ -217,7 +220,7 @@ class Pushing:
 
     def _hindered(self, coordinator: Coordinator, push: _Push) -> list[str]:
         """Who was lost since the push began, and hinders it."""
-        lost = coordinator.evidence.lost()
+        lost = _may_run_something(coordinator, push.removed)
         if not lost and self._two_would_part(coordinator, push.removed):
             return [peer.name for peer in self._away(coordinator)]
         return lost
@@ -281,7 +284,7 @@ class Pushing:
             return self._has(proposed.removed, proposed.digest)
         peer = self._membership.peers.get(proposed.removed)
         if peer is None or coordinator.evidence.standing(peer) is not None:
-            return True
+            return proposed.removed not in _may_run_something(coordinator, proposed.removed)
         return peer.name in coordinator.members and self._has(peer.name, proposed.digest)
 
     # -- its end, if it can't be committed ----------------------------------------------------------------------
@@ -372,3 +375,9 @@ class Pushing:
 
     def _lost(self) -> None:
         self._give_back("the coordinator was lost meanwhile: `hamgr status` shows the result")
+
+
+def _may_run_something(coordinator: Coordinator, removed: str) -> list[str]:
+    """The lost nodes; else the one to be removed, if it left groups behind: afterwards nobody would wait for it."""
+    entry = coordinator.draft.roster.get(removed)
+    return coordinator.evidence.lost() or ([removed] if entry is not None and entry.untold else [])

@@ -23,6 +23,7 @@ from hamgr.core.requests.fences import FenceRequests
 from hamgr.core.requests.handovers import Handovers
 from hamgr.core.requests.maintenance import Maintenance
 from hamgr.core.requests.override import Override
+from hamgr.core.requests.part_maintenance import PartMaintenance
 from hamgr.core.requests.pushing import Pushing
 from hamgr.core.votes.election import Election
 from hamgr.core.votes.leadership import Leadership
@@ -35,7 +36,10 @@ OPERATOR = 200
 """Characters that are kept of who asks."""
 
 
-_TOGETHER = (Verb.MAINTENANCE_ON, Verb.MAINTENANCE_OFF, Verb.PUSH, Verb.WITHDRAW, Verb.ACCEPT_ARBITER)
+_OF_THE_WHOLE = (Verb.MAINTENANCE_ON, Verb.MAINTENANCE_OFF, Verb.NETWORK_MAINTENANCE_ON, Verb.NETWORK_MAINTENANCE_OFF)
+_OF_A_PART = (Verb.PART_MAINTENANCE_ON, Verb.PART_MAINTENANCE_OFF)
+
+_TOGETHER = (*_OF_THE_WHOLE, *_OF_A_PART, Verb.PUSH, Verb.WITHDRAW, Verb.ACCEPT_ARBITER)
 """What only a quorum can decide, since it must outlive this coordinator."""
 
 
@@ -61,6 +65,7 @@ class Requests:
     _answers: Answers
     _handovers: Handovers
     _maintenance: Maintenance
+    _parts: PartMaintenance
     _pushing: Pushing
     _arbiter_change: ArbiterChange
 
@@ -252,7 +257,9 @@ class Requests:
                 self._serve_cleanup(now, coordinator, requester, forward)
             case Verb.REBALANCE:
                 self._serve_rebalance(coordinator, requester, forward)
-            case Verb.MAINTENANCE_ON | Verb.MAINTENANCE_OFF:
+            case verb if verb in _OF_A_PART:
+                self._parts.serve(now, coordinator, requester, forward)
+            case verb if verb in _OF_THE_WHOLE:
                 self._maintenance.serve(now, coordinator, requester, forward)
             case Verb.PUSH:
                 self._pushing.serve(now, coordinator, requester, forward)
@@ -295,6 +302,7 @@ class Requests:
     def pulse(self, now: float) -> None:
         """Once a keepalive: repeat what is on its way, and give up what took too long."""
         self._maintenance.pulse(now)
+        self._parts.pulse(now)
         self._handovers.pulse(now)
         if self._leadership.coordinator is not None or self._election.following:
             self._led = now

@@ -20,6 +20,7 @@ SHOWN = 60
 """Characters that are shown of a word that is refused."""
 
 _OF_A_NODE = (Verb.FENCE, Verb.CONFIRM_FENCED)
+_OF_A_PART = (Verb.PART_MAINTENANCE_ON, Verb.PART_MAINTENANCE_OFF)
 _OF_SELECTIONS = (Verb.STANDBY, Verb.TAKEOVER)
 
 
@@ -34,17 +35,19 @@ def fault(
         # It names a node that it adds, and that is in no configuration yet.
         return ""
     if verb in _OF_A_NODE and not node:
-        return f"this command needs the name of a node; there are {_listed(spec.names)}"
+        return f"this command needs the name of a node; there are {listed(spec.names)}"
+    if verb in _OF_A_PART and bool(node) == bool(group):
+        return "this command needs the name of one node or of one group"
     if verb is Verb.RELEASE and not group:
-        return f"this command needs the name of a group; there are {_listed([one.name for one in spec.groups])}"
+        return f"this command needs the name of a group; there are {listed([one.name for one in spec.groups])}"
     for name in (node, *nodes):
         if name not in spec.names and (name or name in nodes):
-            return f"node {_shown(name)} is not configured; there are {_listed(spec.names)}"
+            return f"node {_shown(name)} is not configured; there are {listed(spec.names)}"
     known = {one.name for one in spec.groups}
     selects = verb in _OF_SELECTIONS and group in SELECTIONS
     for name in (group, *groups):
         if name not in known and (name or name in groups) and not (selects and name == group):
-            return f"group {_shown(name)} is not configured; there are {_listed([one.name for one in spec.groups])}"
+            return f"group {_shown(name)} is not configured; there are {listed([one.name for one in spec.groups])}"
     return ""
 
 
@@ -52,6 +55,6 @@ def _shown(word: str) -> str:
     return repr(word) if len(word) <= SHOWN else f"{word[:SHOWN]!r}..."
 
 
-def _listed(names: Collection[str]) -> str:
+def listed(names: Collection[str]) -> str:
     more = f" and {len(names) - NAMED} more" if len(names) > NAMED else ""
     return (", ".join([*names][:NAMED]) or "none") + more

@@ -20,7 +20,7 @@ from typing import TypeAlias
 
 from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.electorate import ARBITER, Electorates
-from hamgr.core.messages import MICROSECOND, ArbiterAnswer, ArbiterReport
+from hamgr.core.messages import MICROSECOND, REVISION, ArbiterAnswer, ArbiterReport
 from hamgr.core.tiebreak.choice import Side, best, larger_unheard, side_of
 
 FORMER_LIVES = 1024
@@ -478,6 +478,7 @@ class ClusterArbiter:
             why,
             self._store,
             tuple([name for name, peer in self._peers.items() if peer.lives]),
+            REVISION,
         )
 
     def answer_to(self, name: str) -> ArbiterAnswer:

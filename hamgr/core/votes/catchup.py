@@ -53,7 +53,7 @@ class CatchUp:
         """A voter of ours knows this state. If our file is too old to lead by it, we store it, and stand no more."""
         self._election.merge(state)
         if not self.may_lead(self._election.merged):
-            self._disk.store(self._election.merged)
+            self._disk.store(self._election.merged.second_hand())
 
     def outdone(self, voters: Collection[str]) -> bool:
         """A voter that is heard was brought to a later configuration: it, or another one like it, shall lead."""

@@ -89,7 +89,7 @@ class Learning:
             return
         self._leadership.learned(epoch)
         if state.stamp > self._disk.state.stamp:
-            self._disk.persist(StateRecord(state))
+            self._disk.persist(StateRecord(state.second_hand()))
         self._disk.persist(InitialisedRecord(epoch))
         self._writes = self._disk.serial
 

@@ -48,13 +48,19 @@ class Leases:
         self.quorum_lost = False
         self._ever_quorate = False
         self._armed = False
+        self._ever_spared = False
         self._fed_until = FOREVER
+
+    @property
+    def spared(self) -> bool:
+        """No coordinator counts on this node's watchdog, or can before we confirm another state."""
+        return self._me.name in self._disk.state.spared
 
     @property
     def reset_ms(self) -> int:
         """What others may count on (`Heartbeat.reset_ms`)."""
         timeout = self._me.spec.node(self._me.name).watchdog_timeout
-        if timeout is None or not self._armed:
+        if timeout is None or not self._armed or self.spared:
             return 0
         return math.ceil(1000 * (self._me.spec.timing.lease + self._stops + timeout))
 
@@ -100,8 +106,9 @@ class Leases:
         if self.quorum_lost:
             return
         self.quorum_lost = True
-        stay = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE or self._me.only_watches
-        what = "groups stay as they are" if stay else "groups are stopped"
+        what = "groups are stopped" + (", but not those in maintenance" if self._own_groups.left_alone else "")
+        if self._me.spec.on_quorum_loss is QuorumLoss.FREEZE or self._own_groups.hands_off:
+            what = "groups stay as they are"
         if self._ever_quorate or not self._own_groups.all_stopped:
             text = f"{self._me.name} has no quorum: no majority heard it for {self._me.spec.timing.lease:g} s; {what}"
             self._outbox.tell(Kind.QUORUM_LOST, text, self._me.name)
@@ -136,26 +143,37 @@ class Leases:
         if self._me.spec.on_quorum_loss is QuorumLoss.STOP:
             self._own_groups.give_up(now, "the quorum is lost")
 
+    def overdue(self) -> list[str]:
+        """The groups that had to stop with the lease, and can't."""
+        if not self.quorum_lost or self._disk.state.network:
+            return []
+        return [name for name in self._own_groups.stop_failed if name not in self._own_groups.left_alone]
+
     def guarded_until(self, now: float) -> float | None:
         """Until when groups may run here, and for as long as their stops may take after that; None: as was said last.
 
         In maintenance, and where groups outlive the quorum, nothing ends them; only a watchdog is stricter, since the
-        others count on it.
+        others count on it. Groups in the maintenance of a node or a group outlive the lease, but not this daemon: the
+        node may be fenced by a device that relies on the guard.
         """
         freezes = self._me.spec.on_quorum_loss is QuorumLoss.FREEZE
         if self._own_groups.all_stopped:
             return FOREVER
-        if not self._me.watched and (self._own_groups.hands_off or freezes or self._own_groups.ours_stopped):
+        counted = self._me.watched and not self.spared
+        if not counted and (self._own_groups.hands_off or freezes or self._own_groups.ours_stopped):
             return FOREVER
         stop = self._stops
         if now < self.until:
             # Never later than what `hamgr.core.reign.watchdogs` counts.
             return self.until + min(stop, max(LATENESS, self._me.spec.timing.keepalive))
-        return self.until + stop if self._ever_quorate or not self._me.watched else None
+        if not counted and self._own_groups.managed_stopped:
+            return now + self._me.spec.timing.lease
+        return self.until + stop if self._ever_quorate or self._ever_spared or not counted else None
 
     def feed_guard(self, now: float, beat_due: bool) -> None:
         """Once a keepalive, when the time gets shorter (before anything is started), when groups are given up, and when
         nothing here is to be ended anymore (before others learn that a maintenance is on our disk)."""
+        self._ever_spared |= self.spared
         until = self.guarded_until(now)
         if until is None:
             return

@@ -6,7 +6,7 @@ started) and what really was the case on each machine.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from hamgr.core.cluster import ClusterSpec, GroupState
 from hamgr.core.cluster_state import ClusterState, Standing
@@ -14,6 +14,7 @@ from hamgr.core.effects import Announce, Fence, Kind, Record, StandbyRecord, Sta
 from hamgr.core.messages import Body, Farewell, Heartbeat, Report, VoteReply
 from hamgr.sim.arbiters.routing import AnyArbiter
 from hamgr.sim.checks.consent import Consent
+from hamgr.sim.checks.maintenance import MaintenanceChecker
 from hamgr.sim.checks.violation import Violation
 from hamgr.sim.checks.votes import VoteChecker
 from hamgr.sim.engine import Engine
@@ -59,6 +60,7 @@ class Checker:
         """Life -> when the first cluster state that names it as a member came to a disk."""
         self._liars: set[str] = set()
         self.consent = Consent(engine, spec, machines)
+        self.maintenance = MaintenanceChecker(machines)
         self.votes = VoteChecker(spec.names, machines, arbiter)
         self.ambiguous: set[str] = set()
         """The nodes whose name two machines ever had."""
@@ -99,6 +101,7 @@ class Checker:
             text = f"{machine.name} starts {group} with a configuration that it knows to be replaced"
             raise Violation("configuration", text)
         self._is_wanted(process, group)
+        self.maintenance.starts(process, group)
         epoch = process.node.election.epoch
         self.votes.is_acted_upon(machine, epoch)
         for copy in self._copies.values():
@@ -173,10 +176,11 @@ class Checker:
     def exits(self, process: Process) -> None:
         """The daemon ends by itself. In maintenance it says no farewell, and leaves what runs."""
         if not process.node.stored.maintenance or process.node.condition.farewell_until is not None:
-            self._leaves(self._machines[process.name])
+            self._leaves(self._machines[process.name], process.node.leaving.left_running)
 
-    def _leaves(self, machine: Machine) -> None:
-        active = [name for name, service in machine.services.items() if service.active]
+    def _leaves(self, machine: Machine, but: Collection[str]) -> None:
+        """but: the groups in maintenance that it owns up to."""
+        active = [name for name, service in machine.services.items() if service.active and name not in but]
         if active:
             raise Violation("clean-leave", f"{machine.name} leaves cleanly, and runs {', '.join(active)}")
         self._left[machine.name] = self._engine.now
@@ -184,9 +188,7 @@ class Checker:
     # -- votes, epochs, records ---------------------------------------------------------------------------------
 
     def touches(self, process: Process, group: str) -> None:
-        """A daemon starts or stops a group; never one that knows of a maintenance."""
-        if process.node.stored.maintenance:
-            raise Violation("maintenance", f"{process.name} touches {group} in maintenance")
+        self.maintenance.touches(process, group)
 
     def sends(self, process: Process, to: str, body: Body) -> None:
         """The process sends this now."""
@@ -205,7 +207,7 @@ class Checker:
                 if found.state is GroupState.STOPPED:
                     self._said_stopped_at[name, found.group, body.epoch] = self._engine.now
         elif isinstance(body, Farewell):
-            self._leaves(self._machines[process.name])
+            self._leaves(self._machines[name], {*body.untold} & {*process.node.leaving.left_running})
 
     def member_since(self, machine: Machine) -> float:
         """When a coordinator admitted it last."""
@@ -222,6 +224,7 @@ class Checker:
             self.consent.standby(process.name, record.standby)
         elif isinstance(record, StateRecord):
             self.stores(process.name, record.state)
+            self.maintenance.state_stored()
         if isinstance(record, StateRecord) and record.state.config.version:
             config = record.state.config
             if config.version not in self.configs and config.added:

@@ -360,7 +360,8 @@ class Machine:
     def _exit(self, process: Process, end: Exit) -> None:
         process.tell(f"the daemon ends: {end.reason}")
         self.observer.exits(process)
-        self._guard.disarm()
+        if not self._guard.foreign:
+            self._guard.disarm()
         self._forget_process(process)
         if end.restart:
             self.start_daemon_in(self._rng.uniform(*RELOAD))

@@ -155,6 +155,15 @@ class Service:
         else:
             self._report(process, operation, GroupState.STARTED, "")
 
+    def start_by_hand(self) -> None:
+        self.active = True
+        self._changed(self.spec.name)
+
+    def stop_by_hand(self) -> None:
+        self._deactivate()
+        self.broken = False
+        self.monitor_soon()
+
     def fail(self) -> None:
         """The service dies under its daemon; what is left of it (an address, say) is still active."""
         if self.active:
