@@ -72,6 +72,7 @@ def status_to_proto(status: Status) -> pb.ClusterStatus:
         without_reserve=status.without_reserve,
         maintenance=status.maintenance,
         network_maintenance=status.network_maintenance,
+        maintenances=status.maintenances,
         pushing=status.pushing,
         override=status.override,
         electorate=status.electorate,

@@ -35,10 +35,6 @@ def release(args: argparse.Namespace) -> int:
     return _send(args, lambda client: client.release(args.group))
 
 
-def maintenance(args: argparse.Namespace) -> int:
-    return _send(args, lambda client: client.maintenance(args.word == "on"))
-
-
 def confirm(args: argparse.Namespace) -> int:
     return _send(args, lambda client: client.confirm(args.name or None))
 

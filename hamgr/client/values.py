@@ -87,6 +87,7 @@ def status_from_proto(proto: pb.ClusterStatus) -> Status:
         without_reserve=dict(proto.without_reserve),
         maintenance=proto.maintenance,
         network_maintenance=proto.network_maintenance,
+        maintenances=tuple(proto.maintenances),
         pushing=proto.pushing,
         override=proto.override,
         electorate=proto.electorate,

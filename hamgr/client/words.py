@@ -101,9 +101,15 @@ def event_line(event: Event) -> str:
 
 
 def _wrong(status: Status) -> Iterator[str]:
-    if status.maintenance:
+    if status.network_maintenance:
+        yield "MAINTENANCE of the network, nothing is started, stopped, fenced or reset"
+    elif status.maintenance:
         why = "a configuration is pushed" if status.pushing else "MAINTENANCE"
         yield f"{why}, nothing is started, stopped or fenced"
+    parts = [f"node {node.name}" for node in status.nodes if node.maintenance]
+    parts += [f"group {group.name}" for group in status.groups if group.maintenance]
+    if parts:
+        yield f"in maintenance: {first_few(parts, MOST_NAMED, 'more')}"
     if status.override:
         yield f"OVERRIDE: {status.override}"
     if not status.quorate:
@@ -170,7 +176,7 @@ def advice(status: Status) -> list[str]:
     """Commands, whole, that can help with what is wrong."""
     advice = _fencing_advice(status)
     for group in status.groups:
-        for where, state in group.states.items():
+        for where, state in () if group.maintenance else group.states.items():
             if state == GroupState.FAILED.value and where not in [failure.node for failure in group.failures]:
                 advice.append(f"repair {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
         for failure in group.failures:
@@ -178,6 +184,7 @@ def advice(status: Status) -> list[str]:
             advice.append(f"repair {group.name} on {where}, then: hamgr cleanup {group.name} --node {where}")
     if status.maintenance and not status.pushing:
         advice.append("when the work is done: hamgr maintenance off")
+    advice += [f"when the work is done: hamgr maintenance off --{part}" for part in status.maintenances]
     for node in status.nodes:
         if node.state == "left":
             advice.append(f"to bring {node.name} back, run there: systemctl start hamgrd")
@@ -205,7 +212,11 @@ def _fencing_advice(status: Status) -> list[str]:
 
 def _group(group: GroupStatus) -> str:
     where = f"on {group.owner}" if group.owner else "nowhere"
-    target = f", to run on {group.target}" if group.target and group.target != group.owner else ""
+    unknown = [node for node, state in group.states.items() if state == GroupState.UNKNOWN.value]
+    if group.maintenance and unknown and not group.owner:
+        where = f"on {', '.join(unknown)}"
+    target = f", to run on {group.target}" if group.target not in ("", group.owner) else ""
+    target = ", in maintenance" if group.maintenance else target
     disabled = "" if group.enabled else ", disabled"
     held = f", held on {group.held} by an administrator (hamgr release {group.name})" if group.held else ""
     return f"{group.name}  {group.state.value} {where}{target}{disabled}{held}"
@@ -229,6 +240,7 @@ def _node(node: NodeStatus, pinged: bool, weighted: bool) -> str:
     parts += [counted(node.votes, "vote")] if weighted else []
     parts += [f"health {node.health}"] if pinged and node.health is not None else []
     parts += ["standby"] if node.standby else []
+    parts += ["in maintenance"] if node.maintenance else []
     parts += ["links: " + ", ".join(links)] if links else []
     parts += [f"unfit: {node.unfit}"] if node.unfit else []
     return "  ".join(parts)

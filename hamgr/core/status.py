@@ -184,3 +184,5 @@ class Status:
     """The host's, too; None where none is configured."""
     network_maintenance: bool = False
     """With `maintenance`: no watchdog resets a node that loses all others."""
+    maintenances: tuple[str, ...] = ()
+    """What operators have put into a maintenance of its own: "node NAME" or "group NAME"."""

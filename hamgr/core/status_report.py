@@ -114,6 +114,7 @@ class StatusReport:
             warnings=(*self._doubles.warnings(now), *self._warnings()),
             maintenance=self._disk.state.maintenance or self._me.only_watches,
             network_maintenance=self._disk.state.network and self._leases.spared,
+            maintenances=tuple(part.name for part in self._disk.state.parts),
             override=self._overridden(),
             electorate=str(self._support.electorate),
             pushing=self._disk.state.pushing or self._disk.state.proposed.version > 0,

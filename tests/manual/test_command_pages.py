@@ -61,3 +61,21 @@ def test_an_edit_is_pushed_and_undone(office: Machines, page: Reader) -> None:
     assert [node.read(FILE) for node in office.nodes] == [before, before]
     settle(office)
     assert "refused" in page.run(office, fails={"hamgr config withdraw": 1})
+
+
+@pytest.mark.manual("docs/maintenance.md")
+def test_each_maintenance_begins_and_ends(office: Machines, page: Reader) -> None:
+    settle(office)
+    assert "web  started on a, in maintenance" in page.run(office, "One group")
+    settle(office)
+    assert "leaves web alone" in page.run(office, "One node")
+    settle(office)
+    page.run(office, "The whole cluster")
+    settle(office)
+    assert "--yes" in office["a"].run("hamgr maintenance on --network </dev/null", code=2)
+    office["a"].run("hamgr maintenance on --node ''", code=2)
+    told = page.step(office, "The network", answers=[("Type the cluster's name", "office")])
+    assert "may still run its groups" in told
+    assert "office: MAINTENANCE of the network" in office["b"].run("hamgr status || true")
+    page.step(office, "The network")
+    settle(office)

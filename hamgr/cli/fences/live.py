@@ -127,6 +127,8 @@ def hindrance(config: Config, status: Status, node: str) -> str:
         return f"{node} has no fence device"
     if status.maintenance:
         return "in maintenance nothing is fenced: hamgr maintenance off"
+    if status.maintenances:
+        return f"{status.maintenances[0]} is in maintenance: hamgr maintenance off --{status.maintenances[0]}"
     if not status.quorate:
         return "without a quorum nobody is fenced"
     state = next((one.state for one in status.nodes if one.name == node), "not known")

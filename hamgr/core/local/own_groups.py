@@ -305,7 +305,7 @@ class OwnGroups:
             self._due = min(self._due, group.due)
         for name in (one for one in before if not self.is_hands_off(one)):
             group = self.groups[name]
-            if group.state is GroupState.STOPPED and group.instruction is Instruction.RUN:
+            if group.state in (GroupState.STOPPED, GroupState.FAILED) and group.instruction is Instruction.RUN:
                 group.instruction = Instruction.NONE
             self.look(name)
 

@@ -18,6 +18,7 @@ from hamgr.core.local.answers import Answers, Requester
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import Forward
+from hamgr.core.placing.hindrance import in_maintenance
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.requests.maintenance import PATIENCE, Maintenance, what_stays
 from hamgr.core.requests.validation import listed
@@ -78,6 +79,8 @@ class PartMaintenance:
     def _mark_ending(self, coordinator: Coordinator, asked: Part, operator: str) -> str:
         """Returns why not."""
         known = _find(coordinator, asked)
+        if known is None and (of_node := coordinator.draft.state.left_alone().get("".join(asked.groups))):
+            return in_maintenance(of_node)
         if known is None or known.ending:
             return ""
         if silent := [node for node in _unprobed(coordinator, known) if not coordinator.view.hears(node)]:
