@@ -83,6 +83,12 @@ def test_the_status_is_true_while_hamgrd_is_stopped_there() -> None:
     assert answer(world, OFF, "a").startswith("refused: hamgr can't probe the groups on a")
 
 
+@pytest.mark.parametrize("proof", ["fence-ack a", "fence a"])
+def test_a_node_that_left_groups_behind_stays_off_for_the_next_coordinator(proof: str) -> None:
+    world = after("maintain a on", "leave a", "power-off a", proof, "maintain a off")
+    assert world.checker.owners("web") == ["b"]
+
+
 def test_each_end_names_what_stays() -> None:
     world = after("maintain a on", "maintenance on")
     assert answer(world, Verb.NETWORK_MAINTENANCE_OFF).startswith("refused")

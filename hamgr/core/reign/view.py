@@ -13,7 +13,7 @@ from hamgr.core.effects import Kind
 from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.peers.connected_set import ConnectedSet, Merits
-from hamgr.core.peers.identity import last_at_work
+from hamgr.core.peers.identity import last_at_work, runs_nothing
 from hamgr.core.peers.membership import Membership, Peer
 from hamgr.core.peers.mesh import Mesh
 from hamgr.core.placing.hindrance import resting
@@ -173,7 +173,8 @@ class View:
         """Farewells that we heard as a follower: the last coordinator may not have recorded them anymore."""
         for node, (incarnation, untold) in farewells.items():
             entry = self._draft.roster[node]
-            if entry.incarnation in (incarnation, 0):
+            off_since = untold and entry.incarnation == incarnation and runs_nothing(entry)
+            if entry.incarnation in (incarnation, 0) and not off_since:
                 left = dataclasses.replace(entry, incarnation=incarnation, standing=Standing.LEFT, untold=untold)
                 self._draft.enter(left)
 
