@@ -81,6 +81,8 @@ COMMANDS = (
     ("operator", "maintenance off", 0, "maintenance"),
     ("operator", "alert test --via b", 0, "from b"),
     ("operator", "fence-test", 0, "bmc-c"),
+    ("viewer", "audit", 0, "standby c"),
+    ("admin", "report", 0, "reports of a, b, c"),
     ("admin", "key reload --via b", 0, "reloaded"),
     ("admin", "fence z", 1, "'z'"),
     ("admin", "fence ack c --yes", 1, "refused: c "),
