@@ -35,9 +35,9 @@ program = "/bin/true"
 """
 SERVICE = """#!/bin/sh
 case "$1" in
-start) while [ -e @LAB@/hold ]; do touch @LAB@/held; sleep 0.1; done; touch /run/web ;;
-stop) rm -f /run/web ;;
-status) [ -e /run/web ] || exit 3 ;;
+start) while [ -e @LAB@/hold ]; do touch @LAB@/held; sleep 0.1; done; touch @HERE@/web ;;
+stop) rm -f @HERE@/web ;;
+status) [ -e @HERE@/web ] || exit 3 ;;
 esac
 """
 
