@@ -57,7 +57,7 @@ def _leave_note(args: argparse.Namespace, what: str, began: float, result: str, 
         return
     from hamgr.admin.audit.entries import LOCAL, LONGEST_NAME, LONGEST_WHAT, one_line
     from hamgr.admin.audit.files import AuditFiles
-    from hamgr.client.calls import operator
+    from hamgr.machine.operator_name import operator
     from hamgr.v1 import admin_pb2 as pb
 
     entry = pb.AuditEntry(time=began, ended=time.time(), role="admin", address=LOCAL)

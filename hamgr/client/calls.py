@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import copy
-import getpass
 import os
 from collections.abc import Awaitable, Callable
 from pathlib import Path
-from socket import gethostname
 from typing import Any, Self, TypeVar
 
 import grpc
@@ -21,6 +19,7 @@ from hamgr.client.watching import AsyncWatch
 from hamgr.client.wires import AsyncWire, Wire
 from hamgr.config.default_paths import DEFAULT_ADMIN_SOCKET
 from hamgr.core.status import Status
+from hamgr.machine.operator_name import operator
 from hamgr.machine.words import LOST_ON_THE_WAY
 from hamgr.v1 import admin_pb2 as pb
 
@@ -224,12 +223,3 @@ def _named(name: str) -> str:
     if not name:
         raise Refused("found an empty name: is a variable not set?")
     return name
-
-
-def operator() -> str:
-    """Who asks, for the record: the login behind sudo, at this host. Over the network the certificate counts."""
-    try:
-        user = os.environ.get("SUDO_USER") or getpass.getuser()
-    except (KeyError, OSError):  # a container's user may have no name
-        user = str(os.getuid())
-    return f"{user}@{gethostname()}".encode(errors="backslashreplace").decode()

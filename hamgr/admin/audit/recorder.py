@@ -81,7 +81,7 @@ class Recorder:
         try:
             roles.check(caller, method)  # before an entry takes room among the changes
         except CallFailed as failure:
-            self.denied(caller, method, request, str(failure))
+            self._denied(caller, method, request, str(failure))
             raise
         if wording.only_looks(request):
             return await carry_out()
@@ -105,8 +105,7 @@ class Recorder:
         done, text = await work
         self._end(entry, *wording.outcome(pb.Answer(done=done, text=text)))
 
-    def denied(self, caller: Caller, method: str, request: object, why: str) -> None:
-        """The caller lacks the right. request: None if it was not read."""
+    def _denied(self, caller: Caller, method: str, request: object, why: str) -> None:
         if time.monotonic() >= self._denials_until:
             self._denials, self._denials_until = {}, time.monotonic() + DENIAL_PERIOD
         entry = self._entry(caller, method, request, DENIED)
@@ -130,8 +129,8 @@ class Recorder:
                 await self._loaded.wait()
                 await self._saving.take_notes()
             found.problem = self._saving.problem
-        except TimeoutError:
-            found.problem = f"the disk of {self._node} does not answer; entries may be missing"
+        except OSError:
+            found.problem = f"the disk of {self._node} fails or hangs; entries may be missing"
         packed, lives = self._entries.packed(), {**self._parcels.heard(), self._node: self._incarnation}
         for start in range(0, len(packed), BATCH):
             found.entries.extend(matching(packed[start : start + BATCH], wanted, lives))
@@ -152,7 +151,7 @@ class Recorder:
             node=self._node,
             incarnation=self._incarnation,
             who=one_line(caller.name, LONGEST_NAME),
-            role=str(caller.role or ""),
+            role=caller.role,
             address=one_line(caller.address or LOCAL, LONGEST_NAME),
             what=one_line(wording.what(method, request, self._node), LONGEST_WHAT),
             result=result,

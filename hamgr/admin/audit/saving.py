@@ -27,6 +27,9 @@ MOST_LINES = 2 * (KEPT + KEPT_DENIED)
 BATCH = 50
 """Entries that are handled in one go, in well under a millisecond."""
 
+MOST_JOBS = 100
+"""Searches must not pile up behind a disk that hangs."""
+
 PAUSE = 0.05
 """Seconds between two writes."""
 
@@ -73,10 +76,11 @@ class Saving:
                     await self._wake.wait()
 
     async def take_notes(self) -> None:
-        """A note stays until the record has it on disk."""
-        with suppress(OSError):  # a disk that fails shows at the next write
-            for entry in await self._beside(self._read_notes):
-                self._noted(entry)
+        """A note stays until the record has it on disk. Raises OSError."""
+        if self._jobs.qsize() > MOST_JOBS:
+            raise TimeoutError
+        for entry in await self._beside(self._read_notes):
+            self._noted(entry)
 
     async def close(self, patience: float) -> None:
         """Call it after `run` was cancelled."""
@@ -86,14 +90,14 @@ class Saving:
         self._jobs.put(None)
 
     async def _chores(self) -> None:
-        with suppress(OSError):
+        with suppress(OSError):  # a disk that fails shows at the next write
             notes = await self._beside(self._files.notes)
             if notes:
                 await self.take_notes()
                 await self._attempt()
             if self._unsynced:
-                await self._beside(self._files.sync)
                 self._unsynced = False
+                await self._beside(self._files.sync)
             for note in () if self.problem else notes:
                 await self._beside(note.unlink)
 

@@ -42,7 +42,7 @@ WORDS: Mapping[str, Callable[[Any, str], str]] = {
 
 
 def what(method: str, request: object, here: str) -> str:
-    """request: None for a signal, or if it was not read."""
+    """request: None for a signal."""
     if request is None:
         return {"Leave": f"leave {here}", "ReloadKeys": "key reload"}.get(method, method)
     return WORDS[method](request, here) if method in WORDS else method

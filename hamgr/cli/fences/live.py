@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING
 from hamgr.cli.invocation import DONE, FAILED, USAGE
 from hamgr.client import Client, ClientError, Event
 from hamgr.client.blocking import Watch
-from hamgr.client.calls import operator
 from hamgr.config.table import either
 from hamgr.core.cluster import GroupState
 from hamgr.core.effects import Kind
 from hamgr.core.events import FenceOutcome
 from hamgr.core.status import Status
 from hamgr.machine import typed_name
+from hamgr.machine.operator_name import operator
 from hamgr.machine.words import in_state
 from hamgr.v1 import admin_pb2 as pb
 
