@@ -81,6 +81,7 @@ class Saving:
             raise TimeoutError
         for entry in await self._beside(self._read_notes):
             self._noted(entry)
+            await asyncio.sleep(0.002)  # each is sent, and a burst would push heartbeats out of a link's queue
 
     async def close(self, patience: float) -> None:
         """Call it after `run` was cancelled."""
