@@ -8,6 +8,8 @@ import tarfile
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import CLIENT, Fencing, node_address
 
@@ -70,6 +72,7 @@ def report(lab: Lab, machine: str, file: Path, *options: str) -> dict[str, str]:
     return files
 
 
+@pytest.mark.timeout(300)
 def test_the_record_and_the_report_outlive_a_node(lab: Callable[..., Lab], tmp_path: Path) -> None:
     times = {"warntime": "2s", "deadtime": "4s", "lease": "12s", "initdead": "30s"}
     up = lab(admin=True, fencing=Fencing.NULL, groups=GROUPS, **times)
