@@ -66,7 +66,7 @@ def install(root: Path, tools: Path) -> None:
     venv.create(home, symlinks=True)
     quietly = ("install", "--quiet", "--disable-pip-version-check", "--no-compile")
     run(tools / "bin/python", "-Im", "pip", *quietly, "--requirement", HERE / "requirements.txt")
-    run(tools / "bin/python", "-Im", "pip", "--python", home / "bin/python", *quietly, f"{SOURCE}[etcd]")
+    run(tools / "bin/python", "-Im", "pip", "--python", home / "bin/python", *quietly, f"{SOURCE}[etcd,web]")
     next((root / MODULES).glob("hamgr-*/direct_url.json")).unlink()
     (home / "pyvenv.cfg").write_text("home = /usr/bin\ninclude-system-site-packages = false\n")
     for directory in ("bin", "include"):

@@ -33,6 +33,8 @@ def main(root: Path, modules: Path) -> None:
         f"{DOC}/changelog.gz": SOURCE / "CHANGELOG.md",
         **{f"{DOC}/{page.name}": page for page in SOURCE.glob("*.md")},
         **{f"{DOC}/docs/{page.name}": page for page in SOURCE.glob("docs/*.*")},
+        **{f"{DOC}/docs/pictures/{picture.name}": picture for picture in SOURCE.glob("docs/pictures/*")},
+        **{f"{DOC}/{file.relative_to(SOURCE)}": file for file in SOURCE.glob("contrib/*/*.*")},
         **{f"{DOC}/examples/{example.name}": example for example in SOURCE.glob("docs/*.toml")},
     }
     for target, source in copies.items():

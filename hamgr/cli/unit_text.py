@@ -7,10 +7,10 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-DAEMON, ARBITER = PROGRAMS = ("hamgrd", "hamgr-arbiter")
+DAEMON, ARBITER, WEB = PROGRAMS = ("hamgrd", "hamgr-arbiter", "hamgr-web")
 
 _HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
-"""ProtectHome= and PrivateTmp= hide these from the arbiter (systemd.exec(5))."""
+"""ProtectHome= and PrivateTmp= hide these from the arbiter and hamgr-web (systemd.exec(5))."""
 
 _RELEASED = ("875df882252f", "66fb6b10fffb")
 """The digests of the units of release 0.1.0, which carry no stamp."""

@@ -42,7 +42,7 @@ def install_units(args: argparse.Namespace) -> int:
 
 
 def install(config: Path | None = None, node: str = "", directory: Path = UNITS, *, force: bool = False) -> list[str]:
-    """Install both units and reload systemd, if it runs. Returns a line for each change. Raises UnitError.
+    """Install the units and reload systemd, if it runs. Returns a line for each change. Raises UnitError.
 
     config, node: arguments for hamgrd. Where they are not given, an installed unit keeps the ones that it has.
     """

@@ -36,7 +36,8 @@ def fetch(directory: Path) -> None:
     _bootstrap(directory)
     settings = tomllib.loads((SOURCE / "pyproject.toml").read_text())
     project, backend = settings["project"], settings["build-system"]["requires"]
-    wanted = [*backend, *project["dependencies"], *project["optional-dependencies"]["etcd"]]
+    extras = project["optional-dependencies"]
+    wanted = [*backend, *project["dependencies"], *extras["etcd"], *extras["web"]]
     pip = (sys.executable, "-m", "pip", "--python", "/usr/bin/python3")
     run(*pip, "wheel", "--wheel-dir", directory / "wheels", "-r", SOURCE / "packaging/requirements.txt", *wanted)
     (directory / "complete").touch()

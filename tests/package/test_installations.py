@@ -27,6 +27,7 @@ COMMANDS = tomllib.loads((SOURCE / "pyproject.toml").read_text())["project"]["sc
 SLOW = 600.0
 IN_CLONE = {"cwd": CLONE, "timeout": SLOW}
 INSTALL = f"dpkg -i {CLONE}/dist/hamgr_*.deb"
+FETCH = "python3 -c 'import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())'"
 LEFTOVERS = "find /etc /usr /var /run -name '*hamgr*' ! -name hamgr-test ! -name 'invocation:*' -o -lname '*hamgr*'"
 
 # The script's service lives in the control group of hamgrd, and the unit's service outside it.
@@ -132,6 +133,10 @@ def test_the_package_is_installed_and_purged_without_a_trace(deb: Path, machine:
     assert "grpcio" in a.read("/usr/share/doc/hamgr/copyright")
     assert completions(a, "hamgr maintenance of") == ["off"]
     assert completions(a, "fence_hamgr_ipmi -o stat") == ["status"]
+
+    a.run("mkdir /etc/hamgr-web; systemctl enable --now hamgr-web; ls /usr/share/doc/hamgr/contrib/grafana/*.json")
+    assert 'hamgr_up{cluster=""} 0' in a.insist(f"{FETCH} http://127.0.0.1:5416/metrics")
+    assert "<title>hamgr" in a.run(f"{FETCH} http://127.0.0.1:5416/")
 
     a.run("mkdir /etc/ha.d")
     page.run(machine, "The systemd units")
