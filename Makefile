@@ -28,7 +28,7 @@ elif [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then \
 else echo "Missing system packages, what needs them is skipped:$$missing"; fi
 endef
 
-.PHONY: all test test-vm lint stubs sim lab demo bench deb clean system system-vm
+.PHONY: all test test-vm lint stubs sim lab demo bench pictures deb clean system system-vm
 all: test
 
 test: lint
@@ -68,6 +68,12 @@ demo: $(READY)
 bench: $(READY)
 	$(BIN)/python bench/failover.py
 
+# The pictures in docs/web.md, from a real failover. Inter is the page's first choice of font.
+pictures: $(READY)
+	@$(NEED); need pngquant pngquant; [ -d /usr/share/fonts/opentype/inter ] || missing="$$missing fonts-inter"; $(INSTALL)
+	HAMGR_PICTURES=docs/pictures $(BIN)/pytest tests/lab/test_web_failover.py
+	pngquant --force --nofs --ext .png docs/pictures/web-*.png
+
 # The Debian package, in dist/. It fits the release and the architecture of this machine.
 deb:
 	@$(NEED); $(DEB_PYTHON) -c 'import ensurepip' 2>/dev/null || missing=" python3-venv"; $(INSTALL)
@@ -88,8 +94,8 @@ $(READY): pyproject.toml | system
 # What the lab and its tests need of the system. As root on Debian or Ubuntu it is installed, and said; elsewhere
 # it is said, and the tests that need it are skipped by name. (RUNLEVEL=1: nginx is not started on this machine. Where
 # systemd runs, no sshd, database server or second cluster manager is installed: they would be started one day.)
-# These servers are stopped and disabled if this target installed them.
-SERVERS = keepalived.service nginx.service haproxy.service nfs-ganesha.service rpcbind.socket rpcbind.service
+# These servers are stopped and disabled if this target installed them. Ubuntu has Chromium only as a snap.
+SERVERS = keepalived.service nginx.service haproxy.service nfs-ganesha.service rpcbind.socket rpcbind.service prometheus.service
 system:
 	@$(NEED); \
 	need ip iproute2; need nft nftables; need ipmi_sim openipmi; need ipmitool ipmitool; need nginx nginx-light; need haproxy haproxy; need keepalived keepalived; \
@@ -99,6 +105,7 @@ system:
 	need /lib/systemd/systemd systemd; need dbus-daemon dbus; need mmdebstrap mmdebstrap; need git git; need groff groff-base; \
 	need unshare util-linux; need mount mount; need sfdisk fdisk; need ping iputils-ping; need setpriv util-linux; \
 	need socat socat; need strace strace; need faketime faketime; need sshfs sshfs; need fusermount3 fuse3; need /usr/lib/openssh/sftp-server openssh-sftp-server; \
+	need prometheus prometheus; need promtool prometheus; grep -qs ^ID=ubuntu /etc/os-release || need chromium chromium; \
 	need ssh openssh-client; need fence_dummy fence-agents; need stonith cluster-glue; need xmllint libxml2-utils; need openssl openssl; \
 	[ -d /run/systemd/system ] || { need sshd openssh-server; need etcd etcd-server; need etcdctl etcd-client; need stonith_admin pacemaker-cli-utils; need sbd sbd; }; \
 	[ -d /run/systemd/system ] || { need /etc/mysql/debian-start mariadb-server; need pg_createcluster postgresql; need redis-server redis-server; need cron cron; }; \
