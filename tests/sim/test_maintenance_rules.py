@@ -89,6 +89,13 @@ def test_a_node_that_left_groups_behind_stays_off_for_the_next_coordinator(proof
     assert world.checker.owners("web") == ["b"]
 
 
+def test_without_a_lease_the_guard_leaves_the_groups_only_while_hamgrd_lives() -> None:
+    world = after("maintain a on", "fence-mode a fail", "cut a arbiter", "cut a b")
+    leases, now = node_of(world, "a").leases, world.machines["a"].local_now()
+    assert leases.quorum_lost
+    assert now + TIMING.keepalive < (leases.guarded_until(now) or 0.0) <= now + TIMING.lease
+
+
 def test_each_end_names_what_stays() -> None:
     world = after("maintain a on", "maintenance on")
     assert answer(world, Verb.NETWORK_MAINTENANCE_OFF).startswith("refused")

@@ -167,7 +167,8 @@ class Leases:
             # Never later than what `hamgr.core.reign.watchdogs` counts.
             return self.until + min(stop, max(LATENESS, self._me.spec.timing.keepalive))
         if not counted and self._own_groups.managed_stopped:
-            return now + self._me.spec.timing.lease
+            timing = self._me.spec.timing
+            return now // timing.keepalive * timing.keepalive + timing.lease  # not a new time with each event
         return self.until + stop if self._ever_quorate or self._ever_spared or not counted else None
 
     def feed_guard(self, now: float, beat_due: bool) -> None:

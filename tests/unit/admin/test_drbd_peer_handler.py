@@ -11,8 +11,9 @@ import pytest
 
 from hamgr.admin import drbd
 from hamgr.admin.drbd import Answer, DrbdPeerHandler
+from hamgr.core.cluster import GroupState
 from hamgr.core.messages import Body, Packet
-from hamgr.core.status import ArbiterStatus, NodeStatus, Status
+from hamgr.core.status import ArbiterStatus, GroupStatus, NodeStatus, Status
 
 ALONE = Status(
     "office", "a", 7, "coordinator", 3, "a", True, 3, 2, 2.5, False, ArbiterStatus(False, False, None, False),
@@ -113,6 +114,13 @@ async def test_of_a_silent_node_only_what_the_cluster_has_confirmed_counts(
     pair.now(state)
     assert (await pair.fence(patience=0.0)).answer is answer
     assert pair.calls == []
+
+
+async def test_a_node_that_left_a_group_in_maintenance_behind_may_still_write(pair: Pair) -> None:
+    pair.now("left")
+    group = GroupStatus("db", "", GroupState.UNKNOWN, states={"b": "unknown"}, maintenance=True)
+    pair.status = dataclasses.replace(pair.status, groups=(group,))
+    assert (await pair.fence(patience=0.0)).answer is Answer.UNKNOWN
 
 
 @pytest.mark.parametrize("state", ["fenced", "acknowledged", "left"])
