@@ -28,7 +28,7 @@ every_page = pytest.mark.parametrize("name", PAGES)
 def claims() -> list[tuple[str, ...]]:
     """The arguments of the `manual` marks on all test functions of this folder, whichever of them are selected."""
     modules = [importlib.import_module(f"manual.{file.stem}") for file in Path(__file__).parent.glob("test_*.py")]
-    modules.append(importlib.import_module("package.test_installations"))
+    modules += map(importlib.import_module, ("package.test_installations", "package.test_client_distribution"))
     tests = [test for module in modules for name, test in vars(module).items() if name.startswith("test_")]
     marks = [mark for test in tests for mark in getattr(test, "pytestmark", ())]
     cases = [case for mark in marks if mark.name == "parametrize" for case in mark.args[1]]
