@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from hamgr.cli import target
 from hamgr.config.default_paths import DEFAULT_ADMIN_SOCKET, DEFAULT_CONFIG
 
 if TYPE_CHECKING:
@@ -79,3 +80,23 @@ def tell_refusal(args: argparse.Namespace, text: str, command: str = "") -> int:
         print(json.dumps({"done": False, "text": text}))
     print(f"hamgr {command or args.command}: refused: {text}", file=sys.stderr)
     return FAILED
+
+
+def explained(command: str, error: Exception) -> int:
+    """One clear line for hamgr's own errors. Any other error is raised again.
+
+    The classes are looked up here, so that a command that ends well never imports them.
+    """
+    from hamgr.client import ClientError, LoginError
+    from hamgr.config.problems import ConfigError
+
+    if isinstance(error, ClientError | WrongUsage):
+        print(f"{command}: {error}", file=sys.stderr)
+        return USAGE if isinstance(error, LoginError | WrongUsage) else FAILED
+    if isinstance(error, ModuleNotFoundError) and target.is_client_only():
+        print(f"{command}: {target.NEEDS_A_NODE} ({error})", file=sys.stderr)
+        return USAGE
+    if isinstance(error, ConfigError):
+        print(error, file=sys.stderr)
+        return USAGE
+    raise error

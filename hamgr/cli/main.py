@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from hamgr.cli import target
 from hamgr.cli.audit_notes import run_noted
-from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage
+from hamgr.cli.invocation import DONE, USAGE, explained
 from hamgr.cli.parser import parser_for
 from hamgr.machine import arguments
 from hamgr.machine.entry_point import run_command
@@ -51,26 +51,6 @@ def _run(args: argparse.Namespace, given: list[str], environment: Mapping[str, s
         raise
     except Exception as error:
         return explained(f"hamgr {args.command}", error)
-
-
-def explained(command: str, error: Exception) -> int:
-    """One clear line for hamgr's own errors. Any other error is raised again.
-
-    The classes are looked up here, so that a command that ends well never imports them.
-    """
-    from hamgr.client import ClientError, LoginError
-    from hamgr.config.problems import ConfigError
-
-    if isinstance(error, ClientError | WrongUsage):
-        print(f"{command}: {error}", file=sys.stderr)
-        return USAGE if isinstance(error, LoginError | WrongUsage) else FAILED
-    if isinstance(error, ModuleNotFoundError) and target.is_client_only():
-        print(f"{command}: {target.NEEDS_A_NODE} ({error})", file=sys.stderr)
-        return USAGE
-    if isinstance(error, ConfigError):
-        print(error, file=sys.stderr)
-        return USAGE
-    raise error
 
 
 if __name__ == "__main__":

@@ -31,6 +31,7 @@ def test_it_asks_for_the_same_libraries_as_hamgr() -> None:
 @pytest.mark.manual("docs/remote.md", "Install the client")
 def test_it_works_by_itself(page: Reader, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(SOURCE)
+    monkeypatch.setenv("PIP_COMPILE", "0")
     run("sh", "-ec", page.take().text.replace("~", str(tmp_path)))
     programs = tmp_path / "hamgr-client/bin"
     (packages,) = tmp_path.glob("hamgr-client/lib/*/site-packages")
@@ -56,6 +57,6 @@ def test_it_works_by_itself(page: Reader, tmp_path: Path, monkeypatch: pytest.Mo
     assert "only hamgr-client is installed" in hamgr("check")
     assert "install-units" not in hamgr("--help")
 
-    run(programs / "pip", "install", "--no-compile", "./packaging/client[web]")
+    run(programs / "pip", "install", "./packaging/client[web]")
     web = [f"hamgr.web.{file.stem}" for file in packages.glob("hamgr/web/[a-z]*.py")]
     run(programs / "python", "-Ic", f"import {', '.join(web)}")

@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING
 
 from hamgr import __version__
 from hamgr.cli import target
-from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage, client_for, config_path, load
-from hamgr.cli.main import explained
+from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage, client_for, config_path, explained, load
 from hamgr.client import Client, NotRunning
 from hamgr.machine import arguments, terminal
 from hamgr.machine.entry_point import run_command

@@ -9,8 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import IO, Any, NoReturn
 
-from hamgr.cli.invocation import FAILED
-from hamgr.cli.main import explained
+from hamgr.cli.invocation import FAILED, explained
 from hamgr.machine import arguments
 from hamgr.machine.entry_point import run_command
 
