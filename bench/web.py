@@ -40,7 +40,8 @@ def large(nodes: int, groups: int) -> Options:
     names = Options(nodes=nodes).node_names
     orders = [json.dumps(names[first:] + names[:first]) for first in range(nodes)]
     tables = (GROUP.format(number=n, nodes=orders[n % nodes], high=n // 250, low=n % 250 + 1) for n in range(groups))
-    return Options(nodes=nodes, groups="".join(tables), fencing=Fencing.NONE, arbiter=False, links=("ha",), **TIMES)
+    plain = {"fencing": Fencing.NONE, "arbiter": False, "links": ("ha",)}
+    return Options(nodes=nodes, groups="".join(tables), powered=(), **plain, **TIMES)
 
 
 def is_up(lab: Lab) -> bool:
@@ -81,6 +82,8 @@ def main() -> int:
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
     with Lab(large(options.nodes, options.groups)) as lab:
+        for name in lab.options.node_names:  # all at once are too many for a small machine
+            lab.node(name).power_on()
         lab.wait(lambda: is_up(lab), 240, "all groups to run")
         socket = lab.layout.admin_socket(lab.status("a")["coordinator"])
         command = [Path(sys.executable).with_name("hamgr-web"), "--socket", socket, "--listen", "127.0.0.1:0"]
