@@ -100,7 +100,8 @@ class Coordinating:
         coordinator.allocation.close_failback(self._failback_closed)
         if may_decide:
             self._decisions.begun(now)
-            self._send_orders(coordinator.orders.decide(now))
+            if not self._maintenance.ends(coordinator):
+                self._send_orders(coordinator.orders.decide(now))
             self._moves.settle(coordinator)
             if coordinator.approvals.unsaid:
                 self._agenda.decide_anew()

@@ -175,3 +175,17 @@ def test_a_missing_step_is_seen(monkeypatch: pytest.MonkeyPatch, scenario: str, 
 @pytest.mark.parametrize("seed", range(1, 13))
 def test_random_maintenances_break_no_promise(seed: int) -> None:
     assert run(plan(seed, Wanted(nodes=2 + seed % 2, watchdog=seed > 6, maintenance=True))).failure is None
+
+
+@pytest.mark.parametrize("trouble", ["disk-ok b", "disk-slow b", "cut a->b", "disk-full b"])
+def test_a_group_that_was_moved_by_hand_is_not_started_twice_when_the_whole_maintenance_ends(trouble: str) -> None:
+    world = after("maintenance on", spec=dataclasses.replace(PAIR, groups=(GroupSpec("web"), GroupSpec("db"))))
+    for service in world.machines["a"].services.values():
+        service.stop_by_hand()
+    world.engine.run_until(world.engine.now + 12.0)
+    world.machines["b"].services["web"].start_by_hand()
+    for line in (trouble, "maintenance off a"):
+        apply(world, Fault(0.0, tuple(line.split())))
+    world.engine.run_until(world.engine.now + 90.0)  # two owners are a violation
+    assert len(world.checker.owners("web")) == 1
+    assert world.checker.owners("db"), "hamgr manages the groups again"

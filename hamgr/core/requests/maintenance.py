@@ -45,6 +45,12 @@ class Maintenance:
 
     def __post_init__(self) -> None:
         self._wish: _Wish | None = None
+        self._ended_in: int | None = None
+
+    def ends(self, coordinator: Coordinator) -> bool:
+        """An operator ended it in this reign. The members' reports may be older than the last work by hand, so only
+        the next reign gives orders again."""
+        return self._ended_in == coordinator.epoch and not coordinator.draft.state.maintenance
 
     def serve(self, now: float, coordinator: Coordinator, requester: Requester, forward: Forward) -> None:
         verb, state = Verb(forward.verb), coordinator.draft.state
@@ -58,6 +64,8 @@ class Maintenance:
             what = "begins: nothing is started, stopped or fenced" if wanted else "ends"
             text = f"network maintenance {what}, and no node is reset" if network else f"maintenance {what}"
             self._outbox.tell(Kind.MAINTENANCE, f"{text} ({who})", operator=forward.operator)
+        if state.maintenance and not wanted:
+            self._ended_in = coordinator.epoch
         coordinator.draft.amend(maintenance=wanted, network=network, pushing=False)
         if self._wish is None or self._wish.wanted is not wanted:
             self._overtaken(f"meanwhile somebody ran `hamgr maintenance {'on' if wanted else 'off'}`")
@@ -119,6 +127,8 @@ class Maintenance:
             # It is still done as soon as every member has stored it, if this node goes on as coordinator.
             self._answer(wish, False, "not every member stored it in time; look at `hamgr status`")
             self._wish = None if coordinator is None else _Wish(wish.wanted, float("inf"), [])
+            if coordinator is not None and self.ends(coordinator):
+                self._leadership.later_epoch(now, self._election.epoch + 1)  # the other members' groups can't wait
 
     def _overtaken(self, text: str) -> None:
         if self._wish is not None:
