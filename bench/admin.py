@@ -4,7 +4,8 @@
 
 Runs in the lab (see docs/lab.md). A group moves back and forth all the time. Each round measures the coordinator's
 lateness twice: alone, and while the client machine has 200 watchers and 20 status pollers on it. Each of them has its
-own connection, and the pollers never pause. The exit code is 1 if a goal is missed.
+own connection, and the pollers never pause. hamgr-web then runs on its socket too, with an open page.
+The exit code is 1 if a goal is missed.
 """
 
 from __future__ import annotations
@@ -16,9 +17,12 @@ import json
 import statistics
 import subprocess
 import sys
+import threading
 import time
+import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 
@@ -95,6 +99,23 @@ def clients(lab: Lab, node: str, got: list[dict[str, int]]) -> Iterator[None]:
         got.append(json.loads(process.communicate()[0]))
 
 
+@contextmanager
+def open_page(socket: Path) -> Iterator[None]:
+    def read_on(stream: Any) -> None:
+        with stream, suppress(HTTPException):  # hamgr-web ends in the middle of the stream
+            stream.read()
+
+    command = [Path(sys.executable).with_name("hamgr-web"), "--socket", socket, "--listen", "127.0.0.1:0"]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as web:
+        try:
+            url = web.stderr.readline().split()[-1].rstrip("/")
+            stream = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{url}/events")
+            threading.Thread(target=read_on, args=(stream,)).start()
+            yield
+        finally:
+            web.terminate()
+
+
 def lateness_while_busy(stub: Any, seconds: float) -> list[int]:
     before, end = stub.GetLinks(pb.LinksRequest()).lateness.counts, time.monotonic() + seconds
     for node in itertools.takewhile(lambda _: time.monotonic() < end, itertools.cycle("ba")):
@@ -113,7 +134,7 @@ def measure(lab: Lab, seconds: float, rounds: int) -> dict[str, float]:
         timed = lab.client.exec([sys.executable, __file__, "--here", str(lab.layout.here)], timeout=120)
         for _ in range(rounds):
             alone.append(lateness_while_busy(AdminStub(channel), seconds))
-            with clients(lab, node, got):
+            with open_page(lab.layout.admin_socket(node)), clients(lab, node, got):
                 loaded.append(lateness_while_busy(AdminStub(channel), seconds))
     found = {f"{what} a second": sum(one[what] for one in got) / seconds / rounds for what in got[0]}
     for name, share in (("p50", 0.5), ("p99", 0.99)):
