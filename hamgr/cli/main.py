@@ -18,9 +18,11 @@ from hamgr.machine.entry_point import run_command
 
 
 def main(argv: list[str] | None = None) -> int:
-    code = _main(sys.argv[1:] if argv is None else argv, os.environ)
-    if argv is None:
-        gc.freeze()  # the process ends now, and Python's last collections would be a large part of a short command
+    if argv is not None:
+        return _main(argv, os.environ)
+    gc.set_threshold(100_000)  # imports leave little garbage, and a short command is mostly imports
+    code = _main(sys.argv[1:], os.environ)
+    gc.freeze()  # the process ends now, and Python's last collections would be a large part of a short command
     return code
 
 

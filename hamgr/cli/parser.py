@@ -36,7 +36,7 @@ def parser_for(given: list[str]) -> arguments.Parser:
     _add_logins(command)
     _add_setup(command)
     lab = command("lab", "lab.cli:run", "run a test cluster in network namespaces on this machine", json=False)
-    if "lab" in given and not target.is_client_only():
+    if "lab" in given and parser.command_in(given) in ("lab", "") and not target.is_client_only():
         from hamgr.lab.cli import add_arguments
 
         add_arguments(lab)

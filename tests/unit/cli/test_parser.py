@@ -63,3 +63,8 @@ def test_each_argument_has_a_help_text() -> None:
         parsers += commands_of(parser).values()
         assert parser.format_help()
         assert [one.dest for one in parser._actions if not one.help and one.nargs != argparse.PARSER] == [], parser.prog
+
+
+def test_only_the_command_lab_loads_the_lab() -> None:
+    assert commands_of(commands_of(parser_for(["lab", "status"]))["lab"])
+    assert not commands_of(commands_of(parser_for(["--cluster", "lab", "status"]))["lab"])
