@@ -17,6 +17,7 @@ GONE = ("left", *OFF)
 
 LOST_ON_THE_WAY = re.compile(
     r"\S+ got the request, but is no longer coordinator|no answer (from [^;]+ )?in time|the coordinator was lost"
+    r"|not every (member|node) [^;]* in time|no coordinator answered in time"
 )
 """A node answers like this when it has passed a request on, and does not know the outcome itself."""
 

@@ -13,16 +13,17 @@ from hamgr.v1 import admin_pb2 as pb
 
 def matching(packed: Iterable[bytes], wanted: pb.AuditRequest, lives: Mapping[str, int]) -> Iterator[pb.AuditEntry]:
     """lives: the incarnation of each hamgrd that is known to run."""
+    who, words, results = wanted.who.lower(), set(wanted.words), set(wanted.results)
     for entry in map(pb.AuditEntry.FromString, packed):
         if entry.result == RUNNING and lives.get(entry.node) != entry.incarnation:
             entry.result = UNKNOWN
             entry.text = f"hamgrd on {entry.node} ended or was cut off before it told the result"
         if (
             wanted.since <= entry.time <= (wanted.until or entry.time)
-            and wanted.who.lower() in entry.who.lower()
+            and who in entry.who.lower()
             and wanted.node in ("", entry.node)
-            and all(word in entry.what.split() for word in wanted.words)
-            and (not wanted.results or entry.result in wanted.results)
+            and words <= set(entry.what.split())
+            and (not results or entry.result in results)
         ):
             yield entry
 

@@ -113,9 +113,17 @@ async def test_a_caller_who_hangs_up_does_not_lose_the_result(start: Start) -> N
     await b.shows("fence c: done")
 
 
-async def test_a_request_that_was_lost_with_the_coordinator_is_not_called_refused(start: Start) -> None:
+@pytest.mark.parametrize(
+    "answer",
+    [
+        "b got the request, but is no longer coordinator: ...",
+        "not every member stored it in time; look at `hamgr status`",
+        "not every node has confirmed it in time; look at `hamgr status`",
+    ],
+)
+async def test_a_request_that_may_still_take_effect_is_not_called_refused(start: Start, answer: str) -> None:
     a = start("a")
-    await a.release("web", refusal="b got the request, but is no longer coordinator: ...")
+    await a.release("web", refusal=answer)
     await a.shows("release web: unknown")
 
 
