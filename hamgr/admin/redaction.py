@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote, unquote
 
-from hamgr.config.model import Config
+from hamgr.config.model import Config, GroupConfig
 from hamgr.config.secrets import is_secret
 
 HIDDEN = "***"
@@ -31,7 +31,9 @@ _HARMLESS_KEY = re.compile(
     "|directory|fstype|drbd_resource|config|configfile|binary|datadir|pgdata|.*_(timeout|wait|delay)"
 )
 _NAMES_A_FILE = re.compile(".*_(file|path|script)", re.IGNORECASE)
-_SECRET_HINT = re.compile("pw|auth|cred|cookie|^-[pauw]$", re.IGNORECASE)
+_SECRET_HINT = re.compile("pw|auth|cred|cookie", re.IGNORECASE)
+_PASSWORD_FLAGS = ("-p", "-P", "-a", "-w")
+"""Of mysql, ipmitool, redis-cli and ldapsearch. Other programs have a port, a time or a name behind them."""
 _PLAIN = re.compile(r"[\w./:,-]*")
 _FLAG = re.compile(r"-[A-Za-z]|--[a-z][a-z-]*")
 _PLACE = re.compile(r"\d+(\.\d+){3}([/:][\w./]+)?|/(bin|dev|etc|home|mnt|opt|run|sbin|srv|tmp|usr|var)(/[\w.@:-]+)*/?")
@@ -42,12 +44,14 @@ _WORD = re.compile(r"""[^\s"',;=&?]+""")
 _SHAPES = (
     r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*-----|\Z))",
     r"://([^\s/]+)@",
-    r"""https?://[^\s/?"']+[/?]([^\s"']*[^\s"':,.)])""",
+    r"""https?://[^\s?"']+\?([^\s"']*[^\s"':,.)])""",
     r"\b(?:Bearer|Basic) ([\w+/=.~-]{8,})",
     r"""(?i)(?:pass(?:word|wd|phrase)?|pwd|secret|token|community|api.?key) ?= ?("[^"\n]*"|'[^'\n]*'|\S+)""",
     r"""(?i)(?:(?:password|secret|token)": ?|--(?:password|secret|token) )("[^"\n]*"|\S+)""",
 )
 """Secrets that no configuration names, such as those that a script prints."""
+
+_URL_PATH = r"""https?://[^\s/?"']+/([^\s"']*[^\s"':,.)])"""
 
 
 class Redaction:
@@ -57,6 +61,7 @@ class Redaction:
         self.files: set[str] = set()
         """The files with secrets that the values have named."""
         self._secrets: set[str] = set()
+        self._flagged: set[str] = set()
         self._guesses: set[str] = set()
         self._public: set[str] = {"hamgrd", "password"}
         self._spellings: set[str] | None = None
@@ -67,10 +72,14 @@ class Redaction:
         for device in config.fence_devices:
             self.value("options", device.options)
         for group in config.groups:
-            for resource in group.resources:
-                self.table({**resource.options, "name": resource.name})
+            self.learn_group(group)
         for check in config.health_checks:
             self.value("command", list(check.command))
+
+    def learn_group(self, group: GroupConfig) -> None:
+        self.public((group.name,))
+        for resource in group.resources:
+            self.table({**resource.options, "name": resource.name})
 
     def public(self, words: Iterable[str]) -> None:
         """These words stay in a text, even if they are also arguments of a program."""
@@ -87,10 +96,21 @@ class Redaction:
         for before, word in zip(["", *words], words, strict=False):
             if _hints(before) and not _is_harmless(word):
                 self._secrets.add(word)
+            self._note_flagged(before, word)
             self._guesses.update((word, *re.split("[:@]", word), word[2:] if re.match(r"-\w", word) else ""))
         self._guesses.add(value)
         self._spellings = None
         return HIDDEN
+
+    def _note_flagged(self, before: str, word: str) -> None:
+        if before in ("-u", "--user"):  # curl takes USER:PASSWORD
+            value = word.partition(":")[2]
+        elif word.startswith("-p"):
+            value = word[2:]
+        else:
+            value = word if before in _PASSWORD_FLAGS else ""
+        if not _is_harmless(value) and not (value.isdigit() and len(value) < SHORTEST_GUESS):
+            self._flagged.add(value)
 
     # -- configurations -----------------------------------------------------------------------------------------
 
@@ -146,6 +166,9 @@ class Redaction:
     def _argument(self, before: str, word: str) -> str:
         if _FLAG.fullmatch(before) and _hints(before) and not _PLACE.fullmatch(word) and not _FLAG.fullmatch(word):
             return self.secret(word)
+        self._note_flagged(before, word)
+        if word in self._flagged:
+            return self.guess(word)
         if named := re.fullmatch(r"(--[a-z-]+|[a-z_]+)=([^=].*)", word):
             return f"{named[1]}={self.parameter(named[1].lstrip('-').replace('-', '_'), named[2])}"
         return word if _is_harmless(word) else self.guess(word)
@@ -168,18 +191,11 @@ class Redaction:
 
     def scrub(self, text: str) -> str:
         """The text without the hidden values, and without what looks like a secret."""
-        # All are found before any is replaced, because they may overlap.
-        spans = [found.span(1) for shape in _SHAPES for found in re.finditer(shape, text)]
-        for spelling in self._all_spellings():
-            if spelling in text:
-                alone = "{}" if len(spelling) >= SHORTEST_GUESS else r"(?<!\w){}(?!\w)"
-                spans += [found.span() for found in re.finditer(alone.format(re.escape(spelling)), text)]
-        kept, done = [], 0
-        for start, end in sorted(spans):
-            if start >= done:
-                kept.append(text[done:start])
-            done = max(done, end)
-        return HIDDEN.join([*kept, text[done:]])
+        return _without(text, (*_SHAPES, _URL_PATH), self._all_spellings())
+
+    def scrub_passwords(self, text: str) -> str:
+        """For messages, which must stay useful: it removes only values whose name or flag marks them as secrets."""
+        return _without(text, _SHAPES, {one for value in self._passwords() for one in _spellings(value)})
 
     def scrub_values(self, value: Any) -> Any:
         """As `scrub`, for each text in tables and lists."""
@@ -191,12 +207,30 @@ class Redaction:
             case _:
                 return self.scrub(value) if isinstance(value, str) else value
 
+    def _passwords(self) -> set[str]:
+        return {one for one in self._secrets | (self._flagged - self._public) if len(one) > 2}
+
     def _all_spellings(self) -> set[str]:
         if self._spellings is None:
             guesses = {one for one in self._guesses - self._public if len(one) >= SHORTEST_GUESS}
-            values = {one for one in guesses if not _is_harmless(one)} | {one for one in self._secrets if len(one) > 2}
+            values = {one for one in guesses if not _is_harmless(one)} | self._passwords()
             self._spellings = {one for value in values for one in _spellings(value)}
         return self._spellings
+
+
+def _without(text: str, shapes: Iterable[str], spellings: Iterable[str]) -> str:
+    # All are found before any is replaced, because they may overlap.
+    spans = [found.span(1) for shape in shapes for found in re.finditer(shape, text)]
+    for spelling in spellings:
+        if spelling in text:
+            alone = "{}" if len(spelling) >= SHORTEST_GUESS else r"(?<!\w){}(?!\w)"
+            spans += [found.span() for found in re.finditer(alone.format(re.escape(spelling)), text)]
+    kept, done = [], 0
+    for start, end in sorted(spans):
+        if start >= done:
+            kept.append(text[done:start])
+        done = max(done, end)
+    return HIDDEN.join([*kept, text[done:]])
 
 
 def _hints(name: str) -> bool:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import functools
+from collections.abc import Callable
 
-from hamgr.config.model import Config
+from hamgr.admin.redaction import Redaction
+from hamgr.config.model import Config, GroupConfig
 from hamgr.health.score import Health
 from hamgr.host import Host
 from hamgr.resources.group import GroupRunner
@@ -23,10 +25,14 @@ class Groups(dict[str, GroupRunner]):
         self._configs = {group.name: group for group in config.groups}
 
     def __missing__(self, name: str) -> GroupRunner:
-        around = _surroundings(self._config, self._host, self._health, name)
-        record = StartRecord(self._config.state_dir, name)
+        host, scrub = self._host, functools.partial(without_passwords, self._configs[name])
         made = self[name] = GroupRunner(
-            self._configs[name], self._host.group_reported, around, self.may_start, record, self._host.group_unasked
+            self._configs[name],
+            lambda group, state, detail: host.group_reported(group, state, scrub(detail)),
+            _surroundings(self._config, host, self._health, name, scrub),
+            self.may_start,
+            StartRecord(self._config.state_dir, name),
+            lambda group, reason: host.group_unasked(group, scrub(reason)),
         )
         return made
 
@@ -39,7 +45,16 @@ class Groups(dict[str, GroupRunner]):
             await runner.close()
 
 
-def _surroundings(config: Config, host: Host, health: Health, group: str) -> Surroundings:
+def without_passwords(group: GroupConfig, text: str) -> str:
+    """A resource's message may repeat its command line. Viewers read it, who may not read the configuration."""
+    if not text:
+        return ""
+    redaction = Redaction()
+    redaction.learn_group(group)
+    return redaction.scrub_passwords(text)
+
+
+def _surroundings(config: Config, host: Host, health: Health, group: str, scrub: Callable[[str], str]) -> Surroundings:
     spec, node = config.spec.group(group), host.node
     nodes = spec.nodes or config.spec.names
     return Surroundings(
@@ -48,13 +63,13 @@ def _surroundings(config: Config, host: Host, health: Health, group: str) -> Sur
         config.spec.names,
         group,
         config.state_dir,
-        functools.partial(host.group_told, group),
+        lambda kind, text: host.group_told(group, kind, scrub(text)),
         group_nodes=nodes,
         candidate=spec.enabled and node.name in nodes,
         hands_off=functools.partial(node.own_groups.is_hands_off, group),
         may_mend=functools.partial(host.may_mend, group),
         hindered=functools.partial(health.hindered, group),
-        unready=functools.partial(host.group_unready, group),
+        unready=lambda resource, reason, soon: host.group_unready(group, resource, scrub(reason), soon),
         node_addresses={ip: name for link in config.links for name, ip in link.addresses.items()},
         is_reserve=functools.partial(node.is_reserve, group),
     )
