@@ -42,6 +42,8 @@ def asked(spec: ClusterSpec, requests: list[tuple[Any, ...]], *faults: Fault) ->
     answers: dict[int, list[str]] = {}
     for number, (verb, node, group, config, nodes, groups) in enumerate(requests):
         heard = answers[number] = []
+        if verb is Verb.PUSH and not config:
+            config = "none"  # only simulated nodes run a file with the digest "", which a push could name
         event = OperatorAsked(0, verb, node, group, "olivia", config, nodes, groups)
         ask(world, spec.names[number % len(spec.names)], event, heard)
         world.engine.run_until(world.engine.now + 0.5)
@@ -64,6 +66,7 @@ def ask(world: World, at: str, event: OperatorAsked, heard: list[str]) -> None:
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from([TWO, THREE]), st.lists(request, min_size=1, max_size=4))
 @example(THREE, [(Verb.FENCE, "", "", "", (), ())] * 3)
+@example(TWO, [(Verb.STANDBY, "", "", "", (), ())] * 3 + [(Verb.PUSH, "c", "", "", (), ())])
 @example(TWO, [(Verb.CONFIRM_FENCED, "", "", "", (), ())] * 2)
 def test_every_request_is_answered_and_no_daemon_ends_by_it(spec: ClusterSpec, requests: list[tuple[Any, ...]]) -> None:
     asked(spec, requests)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from hamgr.cli.links import _plain, render
+from hamgr.cli.links import render
+from hamgr.cli.proto_json import plain
 from hamgr.v1 import admin_pb2 as pb
 
 
@@ -59,7 +60,7 @@ def test_the_first_line_says_what_is_wrong_and_why() -> None:
 
 
 def test_json_has_numbers_as_numbers_and_none_for_the_unknown() -> None:
-    shown = _plain(report())
+    shown = plain(report())
     assert shown["peers"][0]["bytes_in"] == 2_100_000
     assert shown["peers"][1]["round_trip"] is None
     assert shown["links"][1]["rejected"] == {"replayed": 3}
