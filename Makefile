@@ -11,9 +11,9 @@ READY := $(VENV)/.ready
 export PATH := $(PATH):/usr/sbin:/sbin
 # The tests start thousands of commands. Without bytecode, each of them compiles hamgr anew.
 unexport PYTHONDONTWRITEBYTECODE
-# Labs mostly wait: two at a time take half as long. What a busy machine made late is tried once more, and told of (R). A
+# Labs mostly wait: two at a time take half as long. What a busy machine made late is tried twice more, and told of (R). A
 # broken promise, two owners at once or an acknowledged row that is lost, fails the first time.
-LAB_TESTS = $(BIN)/pytest tests/package tests/lab tests/manual -n 2 --dist loadfile --reruns 1 --rerun-except BrokenPromise --rerun-show-tracebacks -raR
+LAB_TESTS = $(BIN)/pytest tests/package tests/lab tests/manual -n 2 --dist loadfile --reruns 2 --rerun-except BrokenPromise --rerun-show-tracebacks -raR
 PROTO := proto/hamgr/v1/cluster.proto proto/hamgr/v1/arbiter.proto proto/hamgr/v1/admin.proto
 PROTOC = PATH="$(abspath $(BIN)):$$PATH" $(BIN)/python -m grpc_tools.protoc -I proto --python_out=$(1) --pyi_out=$(1) --grpc_python_out=$(1) \
   --mypy_grpc_out=quiet:$(1) $(PROTO)

@@ -112,4 +112,4 @@ def test_the_next_host_votes_and_who_is_cut_off_from_the_others_does_not(lab: Ca
         assert voted(cluster)[-1:] == ["a"]
         told = cluster.node("b").log().removeprefix(said)
         assert "arbiter-lost" in told
-        assert "arbiter-up" not in told
+        assert "arbiter-up" not in told[told.index("node-suspected") :]  # before the cut, b may still have reconnected
