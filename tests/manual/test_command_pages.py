@@ -65,7 +65,7 @@ def test_an_edit_is_pushed_and_undone(office: Machines, page: Reader) -> None:
 
 @pytest.mark.manual("docs/maintenance.md")
 def test_each_maintenance_begins_and_ends(office: Machines, page: Reader) -> None:
-    settle(office)
+    settle(office, arbiter=True)
     assert "web  started on a, in maintenance" in page.run(office, "One group")
     settle(office)
     assert "leaves web alone" in page.run(office, "One node")

@@ -89,6 +89,11 @@ class Maintenance:
         """Why only the plain maintenance is possible; "" if all that keep the cluster state know the others too."""
         spec, said = self._me.spec, self._arbitration.said
         old = [name for name in spec.names if name not in coordinator.draft.state.upgraded]
+        if not old and spec.arbiter and said is None:
+            return (
+                "the arbiter has not answered yet, so its version is unknown:"
+                " try again when it answers, or use plain `hamgr maintenance on`"
+            )
         old += ["the arbiter"] if spec.arbiter and (said is None or not said.revision) else []
         if not old:
             return ""
