@@ -64,7 +64,7 @@ def with_port(address: str) -> str:
         if named is None or not 1 <= int(named[2] or DEFAULT_PORT) <= addresses.HIGHEST_PORT:
             raise ValueError(ADDRESS) from None
         host, port = named[1], int(named[2] or DEFAULT_PORT)
-    return f"{f'[{host}]' if ':' in host else host}:{port or DEFAULT_PORT}"
+    return addresses.with_port(host, port or DEFAULT_PORT)
 
 
 def load(name: str) -> Login:

@@ -22,10 +22,6 @@ def split_address(text: str) -> tuple[str, int] | None:
     return found[1] or found[2], port
 
 
-def join_address(host: str, port: int) -> str:
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-
-
 def is_loopback(host: str) -> bool:
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback

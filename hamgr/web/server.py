@@ -15,10 +15,11 @@ from aiohttp import web
 from aiohttp.http import HttpProcessingError
 from aiohttp.typedefs import Handler
 
+from hamgr.config.addresses import with_port
 from hamgr.web import metrics
 from hamgr.web.access import Access
 from hamgr.web.feed import END, Feed
-from hamgr.web.listening import ListenError, join_address
+from hamgr.web.listening import ListenError
 
 MOST_STREAMS = 500
 IDLE_TIMEOUT = 75.0
@@ -128,5 +129,5 @@ async def _listen(runner: web.AppRunner, host: str, port: int, tls: ssl.SSLConte
         await web.TCPSite(runner, host, port, ssl_context=tls).start()
     except OSError as error:
         cause = os.strerror(error.errno) if error.errno and error.errno > 0 else error.strerror or error
-        raise ListenError(f"can't listen on {join_address(host, port)}: {cause}; see --listen") from None
-    log.info("the page is at %s://%s/", "https" if tls else "http", join_address(*runner.addresses[0][:2]))
+        raise ListenError(f"can't listen on {with_port(host, port)}: {cause}; see --listen") from None
+    log.info("the page is at %s://%s/", "https" if tls else "http", with_port(*runner.addresses[0][:2]))

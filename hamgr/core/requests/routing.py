@@ -37,9 +37,8 @@ OPERATOR = 200
 
 
 _OF_THE_WHOLE = (Verb.MAINTENANCE_ON, Verb.MAINTENANCE_OFF, Verb.NETWORK_MAINTENANCE_ON, Verb.NETWORK_MAINTENANCE_OFF)
-_OF_A_PART = (Verb.PART_MAINTENANCE_ON, Verb.PART_MAINTENANCE_OFF)
 
-_TOGETHER = (*_OF_THE_WHOLE, *_OF_A_PART, Verb.PUSH, Verb.WITHDRAW, Verb.ACCEPT_ARBITER)
+_TOGETHER = (*_OF_THE_WHOLE, *validation.OF_A_PART, Verb.PUSH, Verb.WITHDRAW, Verb.ACCEPT_ARBITER)
 """What only a quorum can decide, since it must outlive this coordinator."""
 
 
@@ -257,7 +256,7 @@ class Requests:
                 self._serve_cleanup(now, coordinator, requester, forward)
             case Verb.REBALANCE:
                 self._serve_rebalance(coordinator, requester, forward)
-            case verb if verb in _OF_A_PART:
+            case verb if verb in validation.OF_A_PART:
                 self._parts.serve(now, coordinator, requester, forward)
             case verb if verb in _OF_THE_WHOLE:
                 self._maintenance.serve(now, coordinator, requester, forward)

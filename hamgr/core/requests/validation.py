@@ -20,7 +20,7 @@ SHOWN = 60
 """Characters that are shown of a word that is refused."""
 
 _OF_A_NODE = (Verb.FENCE, Verb.CONFIRM_FENCED)
-_OF_A_PART = (Verb.PART_MAINTENANCE_ON, Verb.PART_MAINTENANCE_OFF)
+OF_A_PART = (Verb.PART_MAINTENANCE_ON, Verb.PART_MAINTENANCE_OFF)
 _OF_SELECTIONS = (Verb.STANDBY, Verb.TAKEOVER)
 
 
@@ -36,7 +36,7 @@ def fault(
         return ""
     if verb in _OF_A_NODE and not node:
         return f"this command needs the name of a node; there are {listed(spec.names)}"
-    if verb in _OF_A_PART and bool(node) == bool(group):
+    if verb in OF_A_PART and bool(node) == bool(group):
         return "this command needs the name of one node or of one group"
     if verb is Verb.RELEASE and not group:
         return f"this command needs the name of a group; there are {listed([one.name for one in spec.groups])}"
