@@ -11,7 +11,7 @@ from hamgr.machine.spawn import our_turn
 from hamgr.machine.start_priority import calm, hurry
 
 NETLINK = "hamgr.machine.netlink"
-"""It imports pyroute2, which takes 0.2 s. The daemon awaits it before it joins `Kernel` or `Routes`."""
+"""It imports pyroute2, which would delay a heartbeat. The daemon awaits it before it joins `Kernel` or `Routes`."""
 
 _one_at_a_time = threading.Lock()
 """Two imports at once would both end late, and leave the loop less of the interpreter."""

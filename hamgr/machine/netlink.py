@@ -6,8 +6,10 @@ pyroute2's own sockets can't do that: `AsyncIPRoute` awaits each answer and stay
 does not run inside an event loop.
 
 To decode a message takes a tenth of a millisecond. So messages are handed out as bytes, and the caller decodes those
-that it needs. The import is slow too: see `hamgr.machine.loading`.
+that it needs.
 """
+
+# ruff: noqa: E402
 
 from __future__ import annotations
 
@@ -16,6 +18,10 @@ import os
 import socket
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
+
+from hamgr.machine.package_init import defer_init
+
+defer_init("pyroute2")  # its sockets and databases would take 7 MB
 
 from pyroute2.netlink import (
     NETLINK_GET_STRICT_CHK,
