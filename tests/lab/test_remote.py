@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import json
 import shutil
+import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import grpc
 import pytest
 from clusters import runs
 from scripted_nodes import issue
 
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import ADMIN_PORT, node_address
+from hamgr.v1 import admin_pb2 as pb
+from hamgr.v1.admin_pb2_grpc import AdminStub
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
@@ -40,6 +44,17 @@ stop) rm -f @HERE@/web ;;
 status) [ -e @HERE@/web ] || exit 3 ;;
 esac
 """
+
+SPREAD = "".join(
+    f"""
+[group.{name}]
+nodes = ["a", "b"]
+placement = "spread"
+resource = [{{ kind = "vip", address = "10.77.1.{host}/24", interface = "eth0" }}]
+"""
+    for name, host in (("one", 111), ("two", 112))
+)
+ASKING = {"arbiter": True, "cluster": 'mode = "ask"', "groups": SPREAD + GROUPS.replace(', "c"]', "]")}
 
 # One process runs all command lines, because a hundred starts of Python would be most of the test.
 SHELL = """
@@ -117,15 +132,15 @@ class Desk:
             allowed = ROLES.index(role) >= ROLES.index(least)
             self.run(f"{line} --cluster {role}", *((code, words) if allowed else (1, f"needs the role {least}")))
 
-    def settle(self) -> None:
+    def settle(self, nodes: str = "abc") -> None:
         def settled(node: str) -> bool:
             status = self.lab.status(node)
             heard = [one for one in status["nodes"] if one["state"] in ("self", "online")]
-            return len(heard) == 3 and status["quorate"] and not status["pushing"]
+            return len(heard) == len(nodes) and status["quorate"] and not status["pushing"]
 
-        self.lab.wait(lambda: all(map(settled, "abc")) and runs(self.lab, web="a")(), PATIENCE, "a whole cluster")
+        self.lab.wait(lambda: all(map(settled, nodes)) and runs(self.lab, web="a")(), PATIENCE, "a whole cluster")
         listens = ["ss", "-Hltn", f"sport = {ADMIN_PORT}"]
-        self.lab.wait(lambda: all(self.lab.node(one).exec(listens).stdout for one in "abc"), PATIENCE, "the ports")
+        self.lab.wait(lambda: all(self.lab.node(one).exec(listens).stdout for one in nodes), PATIENCE, "the ports")
 
 
 @contextmanager
@@ -141,10 +156,10 @@ def started(lab: Lab, script: str) -> Iterator[subprocess.Popen[str]]:
 
 
 @pytest.fixture
-def desk(lab: Callable[..., Lab]) -> Iterator[Desk]:
+def desk(lab: Callable[..., Lab], request: pytest.FixtureRequest) -> Iterator[Desk]:
     times = {"deadtime": "3s", "lease": "8s", "initdead": "60s"}
-    service = {"groups": GROUPS, "scripts": {"service": SERVICE}}
-    cluster = lab(nodes=3, arbiter=False, admin=True, own_file=True, **service, **times)
+    options = {"arbiter": False, "groups": GROUPS, "scripts": {"service": SERVICE}} | getattr(request, "param", {})
+    cluster = lab(nodes=3, admin=True, own_file=True, **options, **times)
     with started(cluster, SHELL) as shell:
         desk = Desk(cluster, shell)
         desk.settle()
@@ -202,3 +217,57 @@ def test_bad_certificates_and_a_coordinator_that_dies_in_a_request(desk: Desk, t
         assert "node-dead" in kinds
     lab.wait(lambda: lab.status(target)["coordinator"] not in ("", coordinator), PATIENCE, "a new coordinator")
     desk.run("--cluster viewer status", 0, f"node {coordinator} is ")
+
+
+@pytest.mark.parametrize("desk", [ASKING], indirect=True, ids=["asking"])
+def test_the_commands_for_a_bad_night_succeed(desk: Desk) -> None:
+    lab = desk.lab
+
+    def state_of(node: str) -> str:
+        return next(one["state"] for one in lab.status("a")["nodes"] if one["name"] == node)
+
+    desk.run("--cluster operator standby b")
+    desk.run("--cluster operator online b")
+    desk.run("--cluster viewer rebalance --yes", 1, "needs the role operator")
+    desk.run("--cluster operator rebalance --yes", 0, "runs on b")
+
+    accepted = lab.status("a")["arbiter"]["accepted"]
+    lab.arbiter.power_off()
+    for file in lab.layout.disk("arbiter").rglob("*"):
+        if file.is_file():
+            file.unlink()
+    lab.arbiter.power_on()
+    known = ("", accepted)
+    lab.wait(lambda: all(lab.status(one)["arbiter"]["store"] not in known for one in "abc"), PATIENCE, "a new store")
+    desk.by_each_role("admin", "arbiter accept --yes", 0, "arbiter")
+    lab.wait(lambda: lab.status("a")["arbiter"]["accepted"] != accepted, PATIENCE, "the new arbiter to count")
+
+    # A push stays unfinished while a node that has staged it says nothing.
+    coordinator = lab.status("a")["coordinator"]
+    assert coordinator != "c"
+    text = (lab.layout.disk("a") / "hamgr.toml").read_bytes()
+    with grpc.insecure_channel(f"unix:{lab.layout.admin_socket(coordinator)}") as channel:
+        digest = AdminStub(channel).StageConfig(pb.StageConfigRequest(text=text + b"# more\n")).digest
+        lab.node("c").kill_daemon(signal.SIGSTOP)
+        switch = AdminStub(channel).SwitchConfig.future(pb.SwitchConfigRequest(digest=digest))
+        lab.wait(lambda: lab.status(coordinator)["pushing"], PATIENCE, "the push to begin")
+        desk.by_each_role("admin", "config withdraw", 0, "")
+        assert not switch.result().done
+    lab.node("c").power_off()
+    lab.wait(lambda: state_of("c") == "dead", PATIENCE, "c to be dead")
+    desk.by_each_role("admin", "fence ack c --yes", 0, "c")
+    lab.wait(lambda: not lab.status("a")["pushing"], PATIENCE, "the push to end")
+    assert (lab.layout.disk("a") / "hamgr.toml").read_bytes() == text
+    desk.by_each_role("admin", "node remove c", 0, "-[node.c]")
+    desk.settle("ab")
+
+    lab.node("b").power_off()
+    lab.wait(lambda: "hamgr confirm" in json.dumps(lab.status("a")), PATIENCE, "the question")
+    desk.run("--cluster viewer confirm b", 1, "needs the role operator")
+    desk.run("--cluster operator confirm b")
+    lab.wait(lambda: state_of("b") == "fenced", PATIENCE, "b to be fenced")
+
+    lab.arbiter.power_off()
+    lab.wait(lambda: not lab.status("a")["quorate"], PATIENCE, "a to lose its quorum")
+    desk.by_each_role("admin", "quorum override --yes --via a", 0, "")
+    assert "in place of b, the arbiter" in lab.status("a")["override"]
