@@ -4,7 +4,8 @@
 
 A real cluster in the lab (see docs/lab.md), where each group is an address. hamgr-web reads the coordinator's socket.
 Each scrape opens a connection and gets a newly written text. The memory is the peak of the resident size, first with
-one open page and then with many. The exit code is 1 if a goal is missed.
+one open page and then with many. Last, a client asks for the status without a pause, to make heartbeats late.
+The exit code is 1 if a goal is missed.
 """
 
 from __future__ import annotations
@@ -20,11 +21,15 @@ from pathlib import Path
 
 import aiohttp
 
+from hamgr.client import Client
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import Fencing, Options
+from hamgr.machine.lateness import percentile
+from hamgr.v1 import admin_pb2 as pb
 
 GOAL_MS, GOAL_MB = 20.0, 60.0
 SCRAPES, PAUSE = 100, 0.05
+ASKED_SECONDS = 10.0
 TIMES = {"keepalive": "1s", "warntime": "10s", "deadtime": "20s", "lease": "60s", "initdead": "60s"}
 GROUP = """
 [group.g{number}]
@@ -75,6 +80,19 @@ async def measure(url: str, pid: int, pages: int) -> dict[str, float]:
     }
 
 
+def lateness_while_asked(socket: Path) -> dict[str, float]:
+    """How late heartbeats leave (99th percentile), while one client asks for the status without a pause."""
+    with Client(socket=socket) as client:
+        client.status()
+        before, took = client.links().lateness.counts, []
+        end = time.monotonic() + ASKED_SECONDS
+        while (began := time.monotonic()) < end:
+            client.read("GetStatus", pb.StatusRequest())
+            took.append(1000 * (time.monotonic() - began))
+        counts = [new - old for new, old in zip(client.links().lateness.counts, before, strict=True)]
+    return {"status_ms": statistics.median(took), "late_ms": 1000 * percentile(counts, 0.99)}
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for name, default in (("--nodes", 16), ("--groups", 200), ("--pages", 200)):
@@ -93,8 +111,11 @@ def main() -> int:
                 results = [asyncio.run(measure(url, web.pid, pages)) for pages in (1, options.pages)]
             finally:
                 web.terminate()
+        asked = lateness_while_asked(socket)
     line = "open pages: {pages}; {samples} samples in {median_ms:.1f} ms (95 %: {p95_ms:.1f} ms); {peak_mb:.1f} MB"
-    print(json.dumps(results) if options.json else "\n".join(line.format(**one) for one in results))
+    last = "a status takes {status_ms:.1f} ms; 99 % of the heartbeats are then at most {late_ms:.1f} ms late"
+    lines = [*(line.format(**one) for one in results), last.format(**asked)]
+    print(json.dumps([one | asked for one in results]) if options.json else "\n".join(lines))
     return int(any(one["median_ms"] > GOAL_MS or one["peak_mb"] > GOAL_MB for one in results))
 
 

@@ -439,6 +439,12 @@ class Host:
         warnings = (*self.link_warnings(), *found.warnings, *self.alert_faults(), *self.port_warnings())
         return replace(self.with_readiness(found), devices=self.fence_devices(), warnings=warnings, guard=guard)
 
+    def overview(self) -> Status:
+        return self.node.overview(self._clock())
+
+    def free_for(self) -> float:
+        return self._wake_at - self._clock()
+
     def balance(self, scope: tuple[str, ...]) -> Balance | None:
         return self.node.balance(scope)
 

@@ -173,7 +173,7 @@ class FenceHistory:
 
     async def _tell_again(self) -> None:
         while True:
-            for node in self._core.status().nodes:
+            for node in self._core.overview().nodes:
                 if node.state in HEARD:
                     self._send(node.name, node.incarnation)
             await asyncio.sleep(REPEAT)

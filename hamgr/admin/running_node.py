@@ -15,6 +15,14 @@ class RunningNode(Protocol):
 
     def status(self) -> Status: ...
 
+    def overview(self) -> Status:
+        """Nodes, links and votes alone: no groups, and nothing of the daemon's other parts. It is cheap."""
+        ...
+
+    def free_for(self) -> float:
+        """Seconds until the next heartbeat, or whatever else the node waits for."""
+        ...
+
     def post(self, event: Event) -> None: ...
 
     def active(self, group: str) -> bool:

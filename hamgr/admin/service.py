@@ -19,6 +19,7 @@ from hamgr.admin.convert import event_to_proto, status_to_proto
 from hamgr.admin.description import DescriptionHandler
 from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
+from hamgr.admin.gaps import Gaps
 from hamgr.admin.history import FenceHistory
 from hamgr.admin.inquiries import InquiryHandler
 from hamgr.admin.keys import KeysHandler
@@ -100,9 +101,10 @@ class Service(admin_pb2_grpc.AdminServicer):
     def __init__(self, host: RunningNode, handlers: Handlers) -> None:
         self._host = host
         self._handlers = handlers
+        self._gaps = Gaps(host.free_for)
 
     async def Describe(self, request: pb.DescribeRequest, context: Any) -> pb.Description:
-        return self._handlers.description.describe(self._host.status(), caller_of(request, context))
+        return self._handlers.description.describe(self._host.overview(), caller_of(request, context))
 
     async def GetConfig(self, request: pb.ConfigRequest, context: Any) -> pb.ConfigText:
         return await self._handlers.description.config()
@@ -144,7 +146,8 @@ class Service(admin_pb2_grpc.AdminServicer):
         return self._handlers.links.report()
 
     async def GetStatus(self, request: pb.StatusRequest, context: Any) -> pb.ClusterStatus:
-        return self._handlers.description.with_addresses(status_to_proto(self._host.status()))
+        description = self._handlers.description
+        return await self._gaps.run(lambda: description.with_addresses(status_to_proto(self._host.status())))
 
     async def Explain(self, request: pb.ExplainRequest, context: Any) -> pb.ExplainReply:
         return await self._handlers.inquiries.explain(request.group)
@@ -202,7 +205,7 @@ class Service(admin_pb2_grpc.AdminServicer):
                 yield report
 
     async def Confirm(self, request: pb.ConfirmRequest, context: Any) -> pb.Answer:
-        is_node = any(node.name == request.name for node in self._host.status().nodes)
+        is_node = any(node.name == request.name for node in self._host.overview().nodes)
         node, group = (request.name, "") if is_node else ("", request.name)
         return await self._ask(Verb.CONFIRM, node, group, request.operator)
 
@@ -244,7 +247,7 @@ class Service(admin_pb2_grpc.AdminServicer):
         return pb.Answer(done=done, text=text)
 
     def _or_own(self, node: str) -> str:
-        return node or self._host.status().node
+        return node or self._host.overview().node
 
     async def _ask(self, verb: Verb, node: str, group: str, operator: str) -> pb.Answer:
         done, text = await self._host.ask(verb, node, group, operator)

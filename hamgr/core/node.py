@@ -553,6 +553,10 @@ class Node:
         """What this node knows now; the coordinator knows most."""
         return self._report.status(now)
 
+    def overview(self, now: float) -> Status:
+        """The status without its groups, which are nearly all of its cost."""
+        return self._report.overview(now)
+
     def without_reserve(self) -> dict[str, str]:
         """The groups that no other node could run if their own died now, with the reason, as the coordinator knows."""
         if self.coordinator is None or not self.support.authoritative() or self.coordinator.draft.state.maintenance:

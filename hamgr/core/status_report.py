@@ -73,6 +73,9 @@ class StatusReport:
         return self._leadership.role.value if self._election.initialised else "learning"
 
     def status(self, now: float) -> Status:
+        return dataclasses.replace(self.overview(now), groups=self._groups())
+
+    def overview(self, now: float) -> Status:
         spec = self._me.spec
         answered = self._arbitration.answered_at
         return Status(
@@ -108,7 +111,7 @@ class StatusReport:
                 )
                 for name in spec.names
             ),
-            groups=self._groups(),
+            groups=(),
             fences=self._fences(),
             waits=tuple(self._waits(now)),
             warnings=(*self._doubles.warnings(now), *self._warnings()),

@@ -99,8 +99,8 @@ class Late:
         self.checks = _health_checks(config, host, early.health)
         self.routes = KeptRoutes([route for route in config.routes if route.node == name], tell)
 
-        self._links_handler = LinksHandler(host.status, links, host.lateness, early.pinger, self.checks)
-        self.keys = KeysHandler(host.status, early.codec, config.key_file, with_arbiter=identity is None)
+        self._links_handler = LinksHandler(host.overview, links, host.lateness, early.pinger, self.checks)
+        self.keys = KeysHandler(host.overview, early.codec, config.key_file, with_arbiter=identity is None)
         self.alerts = Alerts(config, name, lambda: node.election.following, warn)
         host.alert_faults = self.alerts.faults
         self.readiness = Readiness(config, node, self.devices.status, links, writer, early.codec, tell)

@@ -82,7 +82,7 @@ class Side:
         self.history = FenceHistory(config, name, self, self, self, kept, lambda: self.now)
         net.sides[name] = self
 
-    def status(self) -> Status:
+    def overview(self) -> Status:
         nodes = tuple(NodeStatus(side.name, "online", side.life, False) for side in self.net.sides.values())
         nodes = tuple(node for node in nodes if node.name != self.name)
         arbiter = ArbiterStatus(False, False, None, False)

@@ -51,6 +51,11 @@ class Host:
     def status(self) -> Status:
         return STATUS
 
+    overview = status
+
+    def free_for(self) -> float:
+        return 1.0
+
     async def ask(self, verb: Verb, node: str, group: str, operator: str, force: bool = False) -> tuple[bool, str]:
         self.asked.append((verb, node, group, operator))
         return verb is not Verb.FENCE, "because"
