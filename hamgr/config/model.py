@@ -311,6 +311,35 @@ class SiteConfig:
 
 
 @dataclass(frozen=True, slots=True)
+class SwitchConfig:
+    """The links and the subnets that fail with one switch."""
+
+    name: str
+    links: tuple[str, ...] = ()
+    subnets: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class PowerConfig:
+    """What hangs on one power feed. devices: fence devices."""
+
+    name: str
+    nodes: tuple[str, ...] = ()
+    devices: tuple[str, ...] = ()
+    switches: tuple[str, ...] = ()
+    arbiter: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class EventsConfig:
+    """keep_days, keep_mb: the bounds of the events on a node's disk. replay_mb: of its recording; 0 for none."""
+
+    keep_days: int = 60
+    keep_mb: int = 32
+    replay_mb: int = 16
+
+
+@dataclass(frozen=True, slots=True)
 class Config:
     """A whole configuration, the same on all nodes. `spec` is what the core sees of it."""
 
@@ -355,6 +384,9 @@ class Config:
     """That text, which the file may no longer hold. Empty for Heartbeat's files."""
     # New fields go last: after an upgrade, the old hamgrd still pickles them by position for `node_check`.
     admin: AdminConfig | None = None
+    switches: tuple[SwitchConfig, ...] = ()
+    power: tuple[PowerConfig, ...] = ()
+    events: EventsConfig = EventsConfig()
 
     def devices(self, node: str, level: int) -> tuple[FenceDeviceConfig, ...]:
         """The devices of one fence level (from 0, as the core counts: the n-th level that the node has)."""

@@ -29,9 +29,11 @@ from hamgr.config.tables import (
     alerts,
     arbiter,
     capacity,
+    events,
     fabric_fence,
     fence_devices,
     groups,
+    hardware,
     health_checks,
     links,
     pings,
@@ -175,6 +177,11 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
         health_checks=health_checks.read(root, group_specs),
         routes=routes.read(root, node_tables, all_links),
         sites=sites.read(root, node_tables, [device.name for device in devices]),
+        switches=(switches := hardware.read_switches(root, all_links)),
+        power=hardware.read_power(
+            root, node_tables, [one.name for one in devices], [one.name for one in switches], has_arbiter
+        ),
+        events=events.read(root),
         tls=(tls := _tls(root)),
         admin=admin.read(root, node_tables, all_links, tls),
         fence_check_interval=_fence_check_interval(cluster),

@@ -44,6 +44,9 @@ health.X.command = ["/p"]
 ping.X.targets = ["10.0.0.9"]
 route.X = { to = "default", via = "10.0.0.9" }
 site.X.nodes = ["A", "B"]
+switch.X.networks = ["UDP"]
+power.X = {}
+events = {}
 """
 """Names are in capitals, to tell them from keys."""
 
