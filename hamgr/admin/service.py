@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import aclosing
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 import grpc
 
@@ -22,6 +22,7 @@ from hamgr.admin.fences import FenceHandler
 from hamgr.admin.gaps import Gaps
 from hamgr.admin.history import FenceHistory
 from hamgr.admin.inquiries import InquiryHandler
+from hamgr.admin.journal.journal import Journal
 from hamgr.admin.keys import KeysHandler
 from hamgr.admin.links import LinksHandler
 from hamgr.admin.push import PushHandler
@@ -46,6 +47,16 @@ _LIMITS = (
 )
 
 
+class DrillHandler(Protocol):
+    """`hamgr.drill` answers. It stands above this service."""
+
+    async def report(self) -> pb.DrillReport: ...
+
+    async def run(self, request: pb.RunDrillsRequest) -> pb.Answer:
+        """Answers when the proofs have begun. `report` then tells how they go."""
+        ...
+
+
 @dataclass(frozen=True, slots=True)
 class Handlers:
     """They answer the calls that the node does not answer itself."""
@@ -63,6 +74,8 @@ class Handlers:
     description: DescriptionHandler
     audit: Recorder
     report: ReportHandler
+    journal: Journal
+    drills: DrillHandler
 
 
 class AdminServer:
@@ -198,6 +211,15 @@ class Service(admin_pb2_grpc.AdminServicer):
 
     async def GetAudit(self, request: pb.AuditRequest, context: Any) -> pb.AuditRecord:
         return await self._handlers.audit.search(request)
+
+    async def GetEvents(self, request: pb.EventsRequest, context: Any) -> pb.EventRecord:
+        return await self._handlers.journal.search(request)
+
+    async def GetDrills(self, request: pb.DrillsRequest, context: Any) -> pb.DrillReport:
+        return await self._handlers.drills.report()
+
+    async def RunDrills(self, request: pb.RunDrillsRequest, context: Any) -> pb.Answer:
+        return await self._handlers.drills.run(request)
 
     async def GetReport(self, request: pb.ReportRequest, context: Any) -> AsyncIterator[pb.NodeReport]:
         async with aclosing(self._handlers.report.gather(request)) as reports:

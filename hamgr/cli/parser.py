@@ -8,8 +8,13 @@ from typing import Any
 
 from hamgr import __version__
 from hamgr.cli import target
+from hamgr.cli.drill import options as drill_options
 from hamgr.cli.importing import options as import_options
+from hamgr.cli.rehearse import options as rehearse_options
+from hamgr.cli.replay import options as replay_options
 from hamgr.cli.setup import options as setup_options
+from hamgr.cli.what_if import options as what_if_options
+from hamgr.cli.why import options as why_options
 from hamgr.machine import arguments
 
 _WHICH_NODE = "name of the node (default: this node)"
@@ -31,6 +36,7 @@ def parser_for(given: list[str]) -> arguments.Parser:
     command = _Commands(parser)
     _add_questions(command)
     _add_records(command)
+    _add_proofs(command)
     _add_requests(command)
     _add_upkeep(command)
     _add_logins(command)
@@ -81,6 +87,10 @@ def _add_questions(command: _Commands) -> None:
 
 
 def _add_records(command: _Commands) -> None:
+    why_options.add_why(command("why", "cli.why.command:why", "tell what happened, and for what reason"))
+    why_options.add_events(command("events", "cli.why.events:events", "list the past events of all nodes"))
+    text = "feed a recording to the core again, and show its decisions"
+    replay_options.add_arguments(command("replay", "cli.replay.command:replay", text))
     audit = command("audit", "cli.audit:audit", "show who changed what, from where, and with which result")
     audit.add_argument("words", nargs="*", metavar="WORD", help="only changes with these words, such as `fence b`")
     audit.add_argument("--since", default="", metavar="TIME", help='an age such as 2h or 7d, or "2026-03-01 14:30"')
@@ -98,6 +108,15 @@ def _add_records(command: _Commands) -> None:
     report.add_argument("file", nargs="?", type=Path, default=Path(), metavar="FILE", help=text)
     text = "lines of each log (default: 500, at most 5000)"
     report.add_argument("--lines", type=arguments.number(1, 5000), default=0, metavar="N", help=text)
+
+
+def _add_proofs(command: _Commands) -> None:
+    text = "show what faults would do to your cluster, in the simulator"
+    what_if_options.add_arguments(command("what-if", "cli.what_if.command:what_if", text))
+    text = "run your cluster in namespaces on this machine, and break it for real"
+    rehearse_options.add_arguments(command("rehearse", "cli.rehearse.command:rehearse", text))
+    text = "show or run the harmless proofs that the cluster could take over"
+    drill_options.add_arguments(command("drill", "cli.drill.command:drill", text))
 
 
 def _add_requests(command: _Commands) -> None:

@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from hamgr.machine.arguments import Parser
 
 REMOTE = frozenset(
-    {"status", "explain", "links", "watch", "audit", "report"}
+    {"status", "explain", "links", "watch", "audit", "report", "why", "events", "what-if", "rehearse", "drill"}
     | {"standby", "online", "takeover", "release", "rebalance", "fence", "confirm", "maintenance", "cleanup"}
     | {"config", "node", "quorum", "alert", "arbiter", "key"}
 )

@@ -25,6 +25,7 @@ from hamgr.links.keys import load_keys
 from hamgr.links.ping import Pinger
 from hamgr.links.transport import Transport
 from hamgr.machine import hardware
+from hamgr.replay.recorder import Recorder
 from hamgr.resources.started_groups import started_groups
 from hamgr.state.binding import bind
 from hamgr.state.changeover import read_step
@@ -46,6 +47,7 @@ class Early:
         loop = asyncio.get_running_loop()
         watches = read_step(config.state_dir).only_watches
         node = Node(config.spec, name, incarnation, store.load(), loop.time(), config.digest, machine, begun, watches)
+        self.recorder = Recorder()
         self.host = host = Host(node, EventLog(name))
         self.codec = Codec(config.spec.name, name, keys.keys, keys.active, incarnation)
         self.writer = Writer(store, loop.call_soon_threadsafe)

@@ -17,6 +17,7 @@ from hamgr.admin.drbd import DrbdPeerHandler
 from hamgr.admin.fences import FenceHandler
 from hamgr.admin.history import FenceHistory
 from hamgr.admin.inquiries import InquiryHandler
+from hamgr.admin.journal.journal import Journal
 from hamgr.admin.keys import KeysHandler
 from hamgr.admin.links import LinksHandler
 from hamgr.admin.parcels import Parcels
@@ -28,6 +29,7 @@ from hamgr.arbiter_session.renewal import Renewal
 from hamgr.arbiter_session.stream import ArbiterSession
 from hamgr.config.model import Config
 from hamgr.core.effects import Kind
+from hamgr.daemon.drills import drills_of
 from hamgr.daemon.early import Early
 from hamgr.fencing.daemon_trials import FenceTrials
 from hamgr.fencing.device_monitor import DeviceWatch
@@ -70,6 +72,7 @@ class Late:
         parcels = Parcels(links, lambda: {peer.name: peer.incarnation for peer in peers.values() if peer.heard})
         self.audit = Recorder(config, name, early.codec.incarnation, parcels)
         early.signal_recorder = self.audit.signalled
+        self.journal = Journal(host.events)
         self.report = ReportHandler(config, name, parcels, early.codec)
 
         self.arbiter = _arbiter_session(config, early.codec, host, early.doubles)
@@ -113,9 +116,11 @@ class Late:
             lambda: self.checks is None or self.checks.steady,
             node.me.only_watches,
         )
+        self.drills = drills_of(early, parcels, self.readiness, self.devices, self.audit)
         handlers = Handlers(
             self._links_handler, self.keys, self.push, self.history, self.alerts.test, self.drbd, self.fences,
             self.inquiries, self.changeover, DescriptionHandler(config), self.audit, self.report,
+            self.journal, self.drills,
         )  # fmt: skip
         self.admin = AdminServer(config.admin_socket, host, handlers, self.audit.change)
         self.port = _admin_port(config, host, warn)

@@ -40,6 +40,7 @@ def early_parts(early: Early) -> list[Part | None]:
     return [
         Part(None, early.store.close, Stage.BASE),
         Part(None, early.writer.close, Stage.BASE),
+        Part(early.recorder.start, early.recorder.close, Stage.BASE),
         Part(lambda: free(early.config.admin_socket)),
         Part(early.links.open_first, early.links.close, Stage.BASE),
         Part(early.pinger.start, early.pinger.close, Stage.NODE),
@@ -79,6 +80,7 @@ def late_parts(early: Early, late: Late) -> list[Part | None]:
         Part(late.unfencing.start, late.unfencing.close, Stage.FENCING),
         Part(late.devices.start, late.devices.close, Stage.FENCING),
         Part(late.readiness.start, late.readiness.close, Stage.CHORES),
+        Part(late.drills.start, late.drills.close, Stage.CHORES),
         Part(lambda: late.unfencing.after_first_try(early.groups.may_start.set)),
         Part(early.groups.prepare),
         Part(tidy),

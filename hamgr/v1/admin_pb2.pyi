@@ -403,6 +403,81 @@ class Event(_message.Message):
     facts: _containers.ScalarMap[str, str]
     def __init__(self, number: _Optional[int] = ..., time: _Optional[float] = ..., monotonic: _Optional[float] = ..., reporter: _Optional[str] = ..., kind: _Optional[str] = ..., node: _Optional[str] = ..., group: _Optional[str] = ..., link: _Optional[str] = ..., text: _Optional[str] = ..., facts: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
+class EventsRequest(_message.Message):
+    __slots__ = ("since", "until", "group", "node", "kinds", "last")
+    SINCE_FIELD_NUMBER: _ClassVar[int]
+    UNTIL_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    KINDS_FIELD_NUMBER: _ClassVar[int]
+    LAST_FIELD_NUMBER: _ClassVar[int]
+    since: float
+    until: float
+    group: str
+    node: str
+    kinds: _containers.RepeatedScalarFieldContainer[str]
+    last: int
+    def __init__(self, since: _Optional[float] = ..., until: _Optional[float] = ..., group: _Optional[str] = ..., node: _Optional[str] = ..., kinds: _Optional[_Iterable[str]] = ..., last: _Optional[int] = ...) -> None: ...
+
+class EventRecord(_message.Message):
+    __slots__ = ("events", "earlier", "problem")
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    EARLIER_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    events: _containers.RepeatedCompositeFieldContainer[Event]
+    earlier: int
+    problem: str
+    def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., earlier: _Optional[int] = ..., problem: _Optional[str] = ...) -> None: ...
+
+class DrillResult(_message.Message):
+    __slots__ = ("proof", "node", "subject", "result", "text", "cure", "time", "due")
+    PROOF_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    CURE_FIELD_NUMBER: _ClassVar[int]
+    TIME_FIELD_NUMBER: _ClassVar[int]
+    DUE_FIELD_NUMBER: _ClassVar[int]
+    proof: str
+    node: str
+    subject: str
+    result: str
+    text: str
+    cure: str
+    time: float
+    due: float
+    def __init__(self, proof: _Optional[str] = ..., node: _Optional[str] = ..., subject: _Optional[str] = ..., result: _Optional[str] = ..., text: _Optional[str] = ..., cure: _Optional[str] = ..., time: _Optional[float] = ..., due: _Optional[float] = ...) -> None: ...
+
+class DrillsRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class DrillReport(_message.Message):
+    __slots__ = ("results", "problems")
+    class ProblemsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    PROBLEMS_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[DrillResult]
+    problems: _containers.ScalarMap[str, str]
+    def __init__(self, results: _Optional[_Iterable[_Union[DrillResult, _Mapping]]] = ..., problems: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
+class RunDrillsRequest(_message.Message):
+    __slots__ = ("proofs", "groups", "operator")
+    PROOFS_FIELD_NUMBER: _ClassVar[int]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
+    OPERATOR_FIELD_NUMBER: _ClassVar[int]
+    proofs: _containers.RepeatedScalarFieldContainer[str]
+    groups: _containers.RepeatedScalarFieldContainer[str]
+    operator: str
+    def __init__(self, proofs: _Optional[_Iterable[str]] = ..., groups: _Optional[_Iterable[str]] = ..., operator: _Optional[str] = ...) -> None: ...
+
 class LinksRequest(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...

@@ -194,6 +194,21 @@ class AdminStub:
                 request_serializer=hamgr_dot_v1_dot_admin__pb2.TestAlertsRequest.SerializeToString,
                 response_deserializer=hamgr_dot_v1_dot_admin__pb2.TestAlertsReply.FromString,
                 _registered_method=True)
+        self.GetEvents = channel.unary_unary(
+                '/hamgr.v1.Admin/GetEvents',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.EventsRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.EventRecord.FromString,
+                _registered_method=True)
+        self.GetDrills = channel.unary_unary(
+                '/hamgr.v1.Admin/GetDrills',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.DrillsRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.DrillReport.FromString,
+                _registered_method=True)
+        self.RunDrills = channel.unary_unary(
+                '/hamgr.v1.Admin/RunDrills',
+                request_serializer=hamgr_dot_v1_dot_admin__pb2.RunDrillsRequest.SerializeToString,
+                response_deserializer=hamgr_dot_v1_dot_admin__pb2.Answer.FromString,
+                _registered_method=True)
 
 
 class AdminServicer:
@@ -391,6 +406,24 @@ class AdminServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetEvents(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetDrills(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RunDrills(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AdminServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -553,6 +586,21 @@ def add_AdminServicer_to_server(servicer, server):
                     servicer.TestAlerts,
                     request_deserializer=hamgr_dot_v1_dot_admin__pb2.TestAlertsRequest.FromString,
                     response_serializer=hamgr_dot_v1_dot_admin__pb2.TestAlertsReply.SerializeToString,
+            ),
+            'GetEvents': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetEvents,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.EventsRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.EventRecord.SerializeToString,
+            ),
+            'GetDrills': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetDrills,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.DrillsRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.DrillReport.SerializeToString,
+            ),
+            'RunDrills': grpc.unary_unary_rpc_method_handler(
+                    servicer.RunDrills,
+                    request_deserializer=hamgr_dot_v1_dot_admin__pb2.RunDrillsRequest.FromString,
+                    response_serializer=hamgr_dot_v1_dot_admin__pb2.Answer.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -1419,6 +1467,87 @@ class Admin:
             '/hamgr.v1.Admin/TestAlerts',
             hamgr_dot_v1_dot_admin__pb2.TestAlertsRequest.SerializeToString,
             hamgr_dot_v1_dot_admin__pb2.TestAlertsReply.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetEvents(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/GetEvents',
+            hamgr_dot_v1_dot_admin__pb2.EventsRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.EventRecord.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetDrills(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/GetDrills',
+            hamgr_dot_v1_dot_admin__pb2.DrillsRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.DrillReport.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RunDrills(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/hamgr.v1.Admin/RunDrills',
+            hamgr_dot_v1_dot_admin__pb2.RunDrillsRequest.SerializeToString,
+            hamgr_dot_v1_dot_admin__pb2.Answer.FromString,
             options,
             channel_credentials,
             insecure,

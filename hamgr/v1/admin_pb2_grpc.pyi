@@ -63,6 +63,9 @@ class AdminStub:
     TestFences: _grpc.UnaryStreamMultiCallable[_admin_pb2.TestFencesRequest, _admin_pb2.FenceTrial]
     Changeover: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ChangeoverRequest, _admin_pb2.ChangeoverReport]
     TestAlerts: _grpc.UnaryUnaryMultiCallable[_admin_pb2.TestAlertsRequest, _admin_pb2.TestAlertsReply]
+    GetEvents: _grpc.UnaryUnaryMultiCallable[_admin_pb2.EventsRequest, _admin_pb2.EventRecord]
+    GetDrills: _grpc.UnaryUnaryMultiCallable[_admin_pb2.DrillsRequest, _admin_pb2.DrillReport]
+    RunDrills: _grpc.UnaryUnaryMultiCallable[_admin_pb2.RunDrillsRequest, _admin_pb2.Answer]
 
 @_typing.type_check_only
 class AdminAsyncStub(AdminStub):
@@ -99,6 +102,9 @@ class AdminAsyncStub(AdminStub):
     TestFences: _aio.UnaryStreamMultiCallable[_admin_pb2.TestFencesRequest, _admin_pb2.FenceTrial]  # type: ignore[assignment]
     Changeover: _aio.UnaryUnaryMultiCallable[_admin_pb2.ChangeoverRequest, _admin_pb2.ChangeoverReport]  # type: ignore[assignment]
     TestAlerts: _aio.UnaryUnaryMultiCallable[_admin_pb2.TestAlertsRequest, _admin_pb2.TestAlertsReply]  # type: ignore[assignment]
+    GetEvents: _aio.UnaryUnaryMultiCallable[_admin_pb2.EventsRequest, _admin_pb2.EventRecord]  # type: ignore[assignment]
+    GetDrills: _aio.UnaryUnaryMultiCallable[_admin_pb2.DrillsRequest, _admin_pb2.DrillReport]  # type: ignore[assignment]
+    RunDrills: _aio.UnaryUnaryMultiCallable[_admin_pb2.RunDrillsRequest, _admin_pb2.Answer]  # type: ignore[assignment]
 
 class AdminServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -324,5 +330,26 @@ class AdminServicer(metaclass=_abc_1.ABCMeta):
         request: _admin_pb2.TestAlertsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.TestAlertsReply, _abc.Awaitable[_admin_pb2.TestAlertsReply]]: ...
+
+    @_abc_1.abstractmethod
+    def GetEvents(
+        self,
+        request: _admin_pb2.EventsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.EventRecord, _abc.Awaitable[_admin_pb2.EventRecord]]: ...
+
+    @_abc_1.abstractmethod
+    def GetDrills(
+        self,
+        request: _admin_pb2.DrillsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.DrillReport, _abc.Awaitable[_admin_pb2.DrillReport]]: ...
+
+    @_abc_1.abstractmethod
+    def RunDrills(
+        self,
+        request: _admin_pb2.RunDrillsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.Answer, _abc.Awaitable[_admin_pb2.Answer]]: ...
 
 def add_AdminServicer_to_server(servicer: AdminServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

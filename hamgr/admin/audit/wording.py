@@ -29,6 +29,7 @@ WORDS: Mapping[str, Callable[[Any, str], str]] = {
     "Rebalance": lambda r, here: f"rebalance {r.group} to {r.node}",
     "Release": lambda r, here: f"release {r.group}",
     "ReloadKeys": lambda r, here: f"key reload {'--force' * r.force}",
+    "RunDrills": lambda r, here: f"drill run {' '.join([*r.proofs[:8], *(f'--group {g}' for g in r.groups[:8])])}",
     "StageConfig": lambda r, here: f"config {'check' if r.check_only else 'send'}",
     "Standby": lambda r, here: (
         f"{'online' if r.online else 'standby'} {r.node or here} {r.groups} {'--force' * r.force}"

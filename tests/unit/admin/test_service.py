@@ -123,7 +123,7 @@ class NoAddresses:
 
 HANDLERS = Handlers(
     Links(), Keys(), Pushes(), Fences(), AlertsOf().test, Drbds(), Trials(), Inquiries(), NoChangeover(), NoAddresses(),
-    audit=None, report=None,
+    audit=None, report=None, journal=None, drills=None,
 )  # fmt: skip
 
 

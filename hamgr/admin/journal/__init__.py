@@ -1,0 +1,1 @@
+"""The events of all nodes, on the disk of each."""

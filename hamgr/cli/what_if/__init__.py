@@ -1,0 +1,1 @@
+"""`hamgr what-if`."""

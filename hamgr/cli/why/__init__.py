@@ -1,0 +1,1 @@
+"""`hamgr why` and `hamgr events`: what happened, and for what reason."""

@@ -1,0 +1,1 @@
+"""`hamgr drill`: harmless proofs that a running cluster could take over."""

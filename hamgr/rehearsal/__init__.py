@@ -1,0 +1,1 @@
+"""`hamgr rehearse`: a user's configuration in namespaces, under real faults."""

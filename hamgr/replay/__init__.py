@@ -1,0 +1,1 @@
+"""Records the events that a core takes, and feeds them to a core again."""

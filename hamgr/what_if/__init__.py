@@ -1,0 +1,1 @@
+"""`hamgr what-if`: a user's configuration in the simulator."""
