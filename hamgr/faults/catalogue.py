@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from hamgr.config.table import did_you_mean, either
+from hamgr.faults.services import SERVICE_KINDS as SERVICE_KINDS
 from hamgr.faults.topology import DeviceKind, Topology
 from hamgr.machine.text import plain
 
@@ -132,10 +133,6 @@ def _targets(topology: Topology, verb: Verb) -> Iterator[tuple[str, ...]]:
             yield from zip(nodes if topology.has_shared_disk else ())
         case Verb.SITE_LOST | Verb.SITE_CUT:
             yield from ((site.name,) for site in config.sites if len(config.sites) > 1)
-
-
-SERVICE_KINDS = frozenset({"lsb", "ocf", "heartbeat", "command", "process", "systemd"})
-"""The kinds of resources that run a program which can die."""
 
 
 def _with_services(topology: Topology) -> set[str]:

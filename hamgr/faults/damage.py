@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
 from hamgr.config.model import PowerConfig
 from hamgr.faults.catalogue import Fault, Verb
@@ -27,6 +27,9 @@ class Damage:
     disks_full: frozenset[str] = frozenset()
     disks_lost: frozenset[str] = frozenset()
     standby: frozenset[str] = frozenset()
+
+    def __or__(self, other: Damage) -> Damage:
+        return Damage(*(getattr(self, one.name) | getattr(other, one.name) for one in fields(self)))
 
 
 def damage_of(topology: Topology, faults: Iterable[Fault]) -> Damage:

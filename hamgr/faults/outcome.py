@@ -10,11 +10,15 @@ from hamgr.faults.catalogue import Fault
 
 @dataclass(frozen=True, slots=True)
 class Times:
-    """Seconds that things took in the real cluster. start, stop: by group. fence: by device. The rest is missing."""
+    """Seconds that things took in the real cluster. start, stop: by group. fence: by device. The rest is missing.
+
+    boot: from the reset of a node to the start of its hamgrd.
+    """
 
     start: Mapping[str, float] = field(default_factory=dict)
     stop: Mapping[str, float] = field(default_factory=dict)
     fence: Mapping[str, float] = field(default_factory=dict)
+    boot: float | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,1 +1,1 @@
-"""`hamgr what-if`: a user's configuration in the simulator."""
+"""What faults would do to a user's cluster: its own configuration, run by the real core in the simulator."""
