@@ -340,6 +340,41 @@ class EventsConfig:
 
 
 @dataclass(frozen=True, slots=True)
+class DrillWindow:
+    """days: on which it opens, 0 for Monday. begin, end: minutes since midnight, local time; it may end a day later."""
+
+    days: frozenset[int]
+    begin: int
+    end: int
+
+
+@dataclass(frozen=True, slots=True)
+class DrillGroupConfig:
+    """files: compared besides those that its resources name. exclude: paths and patterns that are not compared. fresh:
+    path -> its greatest age on a reserve. handover: the calendar moves the group in the window."""
+
+    files: tuple[str, ...] = ()
+    exclude: tuple[str, ...] = ()
+    fresh: dict[str, float] = field(default_factory=dict)
+    handover: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class DrillConfig:
+    """interval: between two runs of a harmless proof; 0: only on request. start_delay: the calendar waits so long after
+    hamgrd's start. skip: proofs that it leaves out. link_time: how long links are watched. stay: how long a group that
+    is handed over runs on its reserve."""
+
+    interval: float = 3600.0
+    start_delay: float = 300.0
+    skip: frozenset[str] = frozenset()
+    link_time: float = 60.0
+    window: DrillWindow | None = None
+    stay: float = 30.0
+    groups: dict[str, DrillGroupConfig] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
 class Config:
     """A whole configuration, the same on all nodes. `spec` is what the core sees of it."""
 
@@ -387,6 +422,7 @@ class Config:
     switches: tuple[SwitchConfig, ...] = ()
     power: tuple[PowerConfig, ...] = ()
     events: EventsConfig = EventsConfig()
+    drill: DrillConfig = field(default_factory=DrillConfig)
 
     def devices(self, node: str, level: int) -> tuple[FenceDeviceConfig, ...]:
         """The devices of one fence level (from 0, as the core counts: the n-th level that the node has)."""

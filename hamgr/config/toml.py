@@ -29,6 +29,7 @@ from hamgr.config.tables import (
     alerts,
     arbiter,
     capacity,
+    drill,
     events,
     fabric_fence,
     fence_devices,
@@ -182,6 +183,7 @@ def _read(root: Table, path: Path, kinds: Kinds | None, digest_of_text: str) -> 
             root, node_tables, [one.name for one in devices], [one.name for one in switches], has_arbiter
         ),
         events=events.read(root),
+        drill=drill.read(root, group_specs),
         tls=(tls := _tls(root)),
         admin=admin.read(root, node_tables, all_links, tls),
         fence_check_interval=_fence_check_interval(cluster),

@@ -47,6 +47,7 @@ site.X.nodes = ["A", "B"]
 switch.X.networks = ["UDP"]
 power.X = {}
 events = {}
+drill.group.X = {}
 """
 """Names are in capitals, to tell them from keys."""
 
