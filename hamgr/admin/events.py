@@ -31,6 +31,7 @@ _LEVELS = {
     Kind.NODE_DOUBLE: logging.CRITICAL,
     Kind.DISK_FAILED: logging.ERROR,
     Kind.NOT_READY: logging.WARNING,
+    Kind.DRILL_FAILED: logging.WARNING,
     Kind.SELF_FENCE: logging.CRITICAL,
     Kind.PAUSED: logging.WARNING,
     Kind.LATE: logging.WARNING,

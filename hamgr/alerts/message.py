@@ -17,6 +17,9 @@ MOST_LINES = 50
 LONGEST_TEXT = 300
 """Characters of one event's sentence. All of a message goes in one variable: 128 KiB, execve(2)."""
 
+LONGEST_DRILL = 600
+"""As LONGEST_TEXT, for a drill that failed: its sentence ends with the cure."""
+
 LONGEST_FACT = 100
 
 TEST = "test"
@@ -36,6 +39,7 @@ _GRAVE = (
     Kind.NODE_DEAD,
     Kind.FENCE_ASKED,
     Kind.FENCE_CONFIRMED,
+    Kind.DRILL_FAILED,
 )
 """The event of several that a message is named after, the gravest first."""
 
@@ -171,7 +175,8 @@ def _pacemaker_kind(kind: Kind, group: str) -> str:
 def _short(event: LoggedEvent) -> str:
     """Its sentence on one line."""
     words = " ".join(event.announce.text.split())
-    return words if len(words) <= LONGEST_TEXT else f"{words[:LONGEST_TEXT]}..."
+    longest = LONGEST_DRILL if event.announce.kind is Kind.DRILL_FAILED else LONGEST_TEXT
+    return words if len(words) <= longest else f"{words[:longest]}..."
 
 
 def _as_json(event: LoggedEvent) -> dict[str, Any]:

@@ -228,6 +228,8 @@ class Kind(enum.Enum):
     DISK_OK = "disk-ok"
     NOT_READY = "not-ready"
     READY = "ready"
+    DRILL_FAILED = "drill-failed"
+    DRILL_OK = "drill-ok"
     SELF_FENCE = "self-fence"
     WARNING = "warning"
 

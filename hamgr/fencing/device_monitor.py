@@ -7,6 +7,7 @@ sessions at once, and must be free when it is needed.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
@@ -25,6 +26,9 @@ FIRST_ROUND = 60.0
 
 SECOND_LOOK = 10.0
 """Seconds after which a device that failed is tried again, before anybody is told: packets get lost."""
+
+SECOND_LOOK_ASKED = 1.0
+"""The same, while an operator waits."""
 
 MENDED_LOOK = 300.0
 """Seconds between two looks at a device that failed: whoever mends it wants to see it."""
@@ -60,12 +64,15 @@ class DeviceWatch:
         self._clock = clock
         self._began = clock()
         self._task: asyncio.Task[None] | None = None
+        self._one_at_a_time = asyncio.Lock()
+        self._replanned = asyncio.Event()
+        self._rank = list(names).index(node)
         first = min(FIRST_ROUND, interval)
         self._watched = []
         for index, device in enumerate(devices):
             # Only the victim itself can see whether it reads the pills of sbd.
             if device.node != node or known_agents.name(device) == known_agents.SBD:
-                share = (index * len(names) + list(names).index(node)) / (len(devices) * len(names))
+                share = (index * len(names) + self._rank) / (len(devices) * len(names))
                 self._watched.append(_Watched(device, share, self._began + first * share))
 
     def start(self) -> None:
@@ -86,10 +93,32 @@ class DeviceWatch:
             if one.tried_at is not None
         )
 
+    def plan(self) -> dict[str, float | None]:
+        """Device -> the seconds until it is tried next; None for never."""
+        now = self._clock()
+        return {one.device.name: max(0.0, one.due - now) if self._interval else None for one in self._watched}
+
+    async def try_now(self) -> None:
+        """Try each device ahead of its time. All nodes may do so at once, so each begins with another one."""
+        for one in (*self._watched[self._rank :], *self._watched[: self._rank]):
+            await self._try(one)
+            if one.doubted and not one.broken:
+                await asyncio.sleep(SECOND_LOOK_ASKED)
+                await self._try(one)
+            self._replanned.set()
+
     async def _run(self) -> None:
         while True:
             one = min(self._watched, key=lambda watched: watched.due)
-            await asyncio.sleep(max(0.0, one.due - self._clock()))
+            self._replanned.clear()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(max(0.0, one.due - self._clock())):
+                    await self._replanned.wait()
+            if not self._replanned.is_set():
+                await self._try(one)
+
+    async def _try(self, one: _Watched) -> None:
+        async with self._one_at_a_time:
             try:
                 trial = await self._attempt(one.device)
             except OSError as error:
@@ -117,7 +146,7 @@ class DeviceWatch:
         if time is not None and slow and not one.slow:
             self._tell(one.device, Kind.WARNING, f"{_named(one.device)} is slow from {self._node}: {time.text}")
         one.slow = slow
-        one.due = self._next(one.share, now)
+        one.due = self._next(one.share, now) if self._interval else now
         if one.broken:
             one.broken = ""
             self._tell(one.device, Kind.FENCE_DEVICE_OK, f"{self._node} can use {_named(one.device)} again")
@@ -125,10 +154,7 @@ class DeviceWatch:
     def _failed(self, one: _Watched, failed: Finding) -> None:
         told, one.broken = one.broken, f"{failed.check}: {failed.text}"
         if not told:
-            text = (
-                f"{self._node} can't use {_named(one.device)}: {one.broken}. Repair it before {one.device.node} fails,"
-                " then run `fence-test` on this node"
-            )
+            text = f"{self._node} can't use {_named(one.device)}: {one.broken}. {cure(one.device.node, 'this node')}"
             self._tell(one.device, Kind.FENCE_DEVICE_FAILED, text)
 
     def _next(self, share: float, now: float) -> float:
@@ -137,6 +163,10 @@ class DeviceWatch:
         while due < now + self._interval / 2:
             due += self._interval
         return due
+
+
+def cure(victim: str, tester: str) -> str:
+    return f"Repair it before {victim} fails, then run `fence-test` on {tester}"
 
 
 def _named(device: FenceDeviceConfig) -> str:

@@ -114,6 +114,9 @@ class Readiness:
         self._hung: asyncio.Future[object] | None = None
         """Done when an examination that hung in the kernel is gone."""
         self._task: asyncio.Task[None] | None = None
+        self._examining = asyncio.Lock()
+        self.examined = False
+        """The last examination came to its end."""
 
     def start(self) -> None:
         self._task = asyncio.create_task(self._run(), name="readiness")
@@ -123,6 +126,11 @@ class Readiness:
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
+
+    @property
+    def faults(self) -> Mapping[str, str]:
+        """Place in the configuration -> what is wrong with it here, as it was found last."""
+        return self._faults
 
     def added(self, status: Status) -> Status:
         """The status, with what is wrong on each node."""
@@ -157,8 +165,10 @@ class Readiness:
 
     async def examine(self) -> None:
         """All that `hamgr check --node` looks at, of the configuration that runs."""
-        await self._try_disk(TrialRecord())
-        found = await self._examined()
+        async with self._examining:
+            await self._try_disk(TrialRecord())
+            found = await self._examined()
+        self.examined = found is not None
         if found is not None:
             disk = {DISK: self._faults[DISK]} if DISK in self._faults else {}
             self._found({**found, **disk})

@@ -405,6 +405,7 @@ def past_fence_in(fence: pb.PastFence) -> core.PastFence:
 _Out = Callable[[Any], Any]
 _In = Callable[[Any], core.Body]
 
+
 def _parcel_out(body: core.Parcel) -> pb.InquiryTold:
     parcel = pb.Parcel(topic=body.topic, data=body.data, question=body.question, answers=body.answers)
     return pb.InquiryTold(parcel=parcel)

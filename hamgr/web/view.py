@@ -24,7 +24,7 @@ FEW_LANES = 12
 
 WARNINGS = {
     *("link-down", "node-suspected", "node-outside", "node-dead", "arbiter-lost", "arbiter-changed"),
-    *("takeover-waits", "takeover-asked", "paused", "late", "not-ready", "warning"),
+    *("takeover-waits", "takeover-asked", "paused", "late", "not-ready", "drill-failed", "warning"),
 }
 ERRORS = {
     *("node-double", "quorum-lost", "fence-failed", "fence-limited", "power-on-failed", "fence-device-failed"),

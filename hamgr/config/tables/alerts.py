@@ -36,6 +36,8 @@ ALARMING = (
     Kind.DISK_FAILED,
     Kind.NOT_READY,
     Kind.SELF_FENCE,
+    Kind.DRILL_FAILED,
+    Kind.DRILL_OK,
 )
 """What is told of when the file does not say."""
 

@@ -88,6 +88,13 @@ def kept_from(coordinator: Coordinator, node: str, groups: Collection[str]) -> d
     return {name: after.why_not(coordinator.spec.group(name), node) for name in kept}
 
 
+def moved_with(coordinator: Coordinator, node: str, group: str) -> dict[str, str]:
+    """The groups that would get another node if an operator wanted this one there: each with that node, "" for none."""
+    now = coordinator.allocation.situation()
+    after = _tried(coordinator, dataclasses.replace(now, pins={**now.pins, group: node}))
+    return {name: target for name, target in after.targets.items() if target != now.owners.get(name, "")}
+
+
 def without_reserve(coordinator: Coordinator) -> dict[str, str]:
     """The groups that no other node could run if their own died now: each with the reason. One that has a single node
     was never meant to go on.

@@ -170,3 +170,12 @@ def test_the_interval_is_checked(tmp_path: Path, text: str, allowed: str) -> Non
         return
     with pytest.raises(ConfigError, match=allowed):
         load(file)
+
+
+async def test_devices_are_tried_on_request_also_if_they_are_never_tried_otherwise() -> None:
+    bench = Bench()
+    async with watching(bench, interval=0, node="b") as watch:
+        await watch.try_now()
+        assert await bench.tries(2) == ["bmc-c", "bmc-a"]
+        assert [one.good for one in watch.status()] == [True, True]
+        assert watch.plan() == {"bmc-a": None, "bmc-c": None}
