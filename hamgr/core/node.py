@@ -12,7 +12,7 @@ import dataclasses
 from collections.abc import Collection
 
 from hamgr.core.cluster import ClusterSpec
-from hamgr.core.cluster_state import ClusterState, Standing
+from hamgr.core.cluster_state import ClusterState, RosterEntry, Standing
 from hamgr.core.coordinating import Coordinating
 from hamgr.core.durable import UNKNOWN_VOTE, Durable
 from hamgr.core.effects import (
@@ -137,9 +137,7 @@ class Node:
         self.me = me = ThisNode(spec, name, incarnation, config, machine, now, only_watches)
         self.agenda = agenda = Agenda()
         links = {peer: spec.links_between(name, peer) for peer in spec.names if peer != name}
-        self.membership = membership = Membership(
-            name, incarnation, links, spec.timing, machine, lambda peer: self.doubles.record(peer)
-        )
+        self.membership = membership = Membership(name, incarnation, links, spec.timing, machine, self._record_of)
         self.mesh = mesh = Mesh(name, spec.names, spec.timing)
         self.delivery = delivery = Delivery(spec.timing.keepalive)
         self.outbox = outbox = Outbox(membership.peers, delivery, now)
@@ -319,6 +317,10 @@ class Node:
                 fence.node,
             )
         self.own_groups.new_epoch()
+
+    def _record_of(self, peer: str) -> RosterEntry:
+        """For the membership, which is built before the part that knows."""
+        return self.doubles.record(peer)
 
     # -- packets ------------------------------------------------------------------------------------------------
 

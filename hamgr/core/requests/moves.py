@@ -128,7 +128,7 @@ class Moves:
             self._moves.clear()
             return
         for move in [one for one in self._moves if now >= one.until]:
-            for group in move.wanted.keys() - move.runs.keys() - move.fails.keys():
+            for group in sorted(move.wanted.keys() - move.runs.keys() - move.fails.keys()):
                 waits = "; ".join(coordinator.orders.waits.get(group, ())) or "it is still being stopped or started"
                 move.fails[group] = f"{group} does not run yet: {waits}"
             self._end(move)
