@@ -151,6 +151,8 @@ class Host:
 
     def __init__(self, node: Node, events: EventLog, clock: Callable[[], float] = time.monotonic) -> None:
         self.node = node
+        self.decide: Callable[[float, Event], list[Effect]] = node.step
+        """Each step of the node goes through this, so that a recorder can stand in between."""
         self.events = events
         self.ended = asyncio.Event()
         self.restarts = False
@@ -220,8 +222,8 @@ class Host:
         if late > self._threshold:
             # Told before anything else: what piled up meanwhile must not be read as other nodes' silence.
             self._wake_at = float("inf")
-            self._perform(self.node.step(now, Paused(late)))
-        self._perform(self.node.step(now, event))
+            self._perform(self.decide(now, Paused(late)))
+        self._perform(self.decide(now, event))
 
     def received(self, link: str, packet: Packet) -> None:
         self.post(PacketReceived(link, packet))

@@ -8,6 +8,7 @@ import functools
 from collections.abc import Awaitable, Callable, Sequence
 
 from hamgr.admin.events import EventLog
+from hamgr.admin.gaps import Gaps
 from hamgr.config.model import GUARD_SUFFIX, Config, SelfFence
 from hamgr.core.effects import Kind
 from hamgr.core.messages import Packet
@@ -46,9 +47,13 @@ class Early:
             begun = started_groups(store, [group.name for group in config.groups])
         loop = asyncio.get_running_loop()
         watches = read_step(config.state_dir).only_watches
-        node = Node(config.spec, name, incarnation, store.load(), loop.time(), config.digest, machine, begun, watches)
-        self.recorder = Recorder()
-        self.host = host = Host(node, EventLog(name))
+        newborn = functools.partial(
+            Node, config.spec, name, incarnation, store.load(), loop.time(), config.digest, machine, begun, watches
+        )
+        self.host = host = Host(newborn(), EventLog(name))
+        gaps = functools.partial(Gaps, host.free_for)
+        self.recorder = Recorder(host.node, newborn, config.state_dir, config.events.replay_mb, gaps)
+        host.decide = self.recorder.step
         self.codec = Codec(config.spec.name, name, keys.keys, keys.active, incarnation)
         self.writer = Writer(store, loop.call_soon_threadsafe)
 
