@@ -10,20 +10,24 @@ import multiprocessing
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import TypeVar
 
 from hamgr.core.cluster import MAX_NODES, ClusterSpec, GroupSpec, NodeSpec, Timing
 from hamgr.sim.conditions import CALM
 from hamgr.sim.faults import Fault, TimelineError
 from hamgr.sim.partitions import FEWEST, Case, all_cases, judge, some_directed
+from hamgr.sim.replays import Lives, Recorded, other_processes, replay
 from hamgr.sim.run import Outcome, Plan, plan, run
 from hamgr.sim.scenario import CLUSTER, TIMELINE, Scenario, accept, cluster_tables, expected, play, read, timeline
 from hamgr.sim.shape import LINKS, ShapeError, Wanted, spec_to_toml
 from hamgr.sim.shrink import shrink
 from hamgr.sim.trace import LAST
 from hamgr.sim.world import World
+
+_T = TypeVar("_T")
 
 VIOLATION = 1
 BENCH_SECONDS = 1000.0
@@ -58,6 +62,9 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--trace", action="store_true", help="print every event")
     parser.add_argument("--jobs", type=int, default=2, metavar="N", help="processes (2)")
     parser.add_argument("--no-shrink", action="store_true", help="don't look for the minimal timeline of a failure")
+    parser.add_argument(
+        "--replay", action="store_true", help="record each daemon, and replay it in a process with another hash seed"
+    )
     parser.add_argument("--bench", action="store_true", help="measure the speed with three nodes and no faults")
     parser.add_argument(
         "--partitions",
@@ -86,8 +93,14 @@ class _Job:
         gc.collect()
         return outcome
 
+    def recorded(self, seed: int) -> tuple[Outcome, list[Recorded]]:
+        lives = Lives()
+        outcome = run(plan(seed, self.wanted, self.duration), recording=lives.record)
+        gc.collect()
+        return outcome, lives.recorded()
 
-def _outcomes(job: _Job, seeds: Iterable[int], jobs: int) -> Iterator[Outcome]:
+
+def _outcomes(job: Callable[[int], _T], seeds: Iterable[int], jobs: int) -> Iterator[_T]:
     if jobs == 1:
         yield from map(job, seeds)
         return
@@ -116,6 +129,8 @@ def _check_run(parser: argparse.ArgumentParser, options: argparse.Namespace) -> 
         parser.error("--lms: only with --partitions, and not with --no-arbiter")
     if options.accept and not options.scenario:
         parser.error("--accept: only with --scenario")
+    if options.replay and (options.scenario or options.partitions is not None or options.bench or options.trace):
+        parser.error("--replay: only with --seeds or --seed, and not with --trace")
 
 
 def main(argv: list[str] | None = None) -> int:
@@ -146,9 +161,12 @@ def main(argv: list[str] | None = None) -> int:
         maintenance=options.maintenance,
     )
     job = _Job(wanted, options.duration)
+    seeds = range(options.first, options.first + options.seeds)
+    if options.replay:
+        return _replays(job, seeds if options.seed is None else [options.seed], options.jobs)
     if options.seed is not None:
         return _one(job, options.seed, options.trace, not options.no_shrink)
-    return _many(job, range(options.first, options.first + options.seeds), options.jobs, not options.no_shrink)
+    return _many(job, seeds, options.jobs, not options.no_shrink)
 
 
 def _play(scenario: Scenario, trace: bool, accepts: bool) -> int:
@@ -224,6 +242,24 @@ def _many(job: _Job, seeds: range, jobs: int, shrinks: bool) -> int:
     names = ", ".join(str(outcome.seed) for outcome in failed[:TOLD])
     print(f"{len(failed)} of {len(outcomes)} seeds failed: {names}{more}")
     return VIOLATION
+
+
+def _replays(job: _Job, seeds: Iterable[int], jobs: int) -> int:
+    with other_processes(jobs) as pool:
+        runs = [(outcome, pool.map_async(replay, lives)) for outcome, lives in _outcomes(job.recorded, seeds, jobs)]
+        lives = [(outcome.seed, life) for outcome, replayed in runs for life in replayed.get()]
+    outcomes = [outcome for outcome, _ in runs]
+    wrong = [f"seed {seed}: {life.wrong}" for seed, life in lives if life.wrong]
+    failed = [f"seed {one.seed}: {one.failure.name}: {one.failure.text}" for one in outcomes if one.failure]
+    for line in (*failed[:TOLD], *wrong[:TOLD]):
+        print(line)
+    print(
+        f"{len(runs)} seeds, {len(lives)} lives of daemons, {sum(life.checkpoints for _, life in lives)} checkpoints,"
+        f" {sum(life.steps for _, life in lives)} steps: {len(lives) - len(wrong)} lives replay to identical hashes,"
+        f" {len(wrong)} do not"
+    )
+    print(f"traces {_one_hash(outcomes)}")
+    return VIOLATION if wrong or failed else 0
 
 
 def _one_hash(outcomes: list[Outcome]) -> str:

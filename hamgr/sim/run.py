@@ -15,7 +15,7 @@ from hamgr.sim.faults import Fault, begin
 from hamgr.sim.peace import peace
 from hamgr.sim.schedule import random_faults
 from hamgr.sim.shape import Wanted, random_spec, with_placement, with_policy, with_voters, with_votes
-from hamgr.sim.trace import Trace
+from hamgr.sim.trace import Recording, Trace
 from hamgr.sim.world import World
 
 DURATION = 60.0
@@ -78,9 +78,14 @@ def plan(seed: int, wanted: Wanted, duration: float | None = None) -> Plan:
     return Plan(seed, spec, conditions, faults, started, length, spec.arbiter and on_disk)
 
 
-def run(what: Plan, faults: Sequence[Fault] | None = None, show: Callable[[str], None] | None = None) -> Outcome:
+def run(
+    what: Plan,
+    faults: Sequence[Fault] | None = None,
+    show: Callable[[str], None] | None = None,
+    recording: Recording | None = None,
+) -> Outcome:
     """Run it, with other faults than its own if some are given."""
-    trace = Trace(show)
+    trace = Trace(show, recording)
     world = World(what.spec, what.conditions, what.seed, trace, what.arbiter_on_disk)
     failure = None
     try:

@@ -6,7 +6,9 @@ import hashlib
 from collections import Counter, deque
 from collections.abc import Callable
 
-from hamgr.core.effects import Announce, Kind
+from hamgr.core.effects import Announce, Effect, Kind
+from hamgr.core.events import Event
+from hamgr.core.node import Node
 
 LAST = 40
 """Lines that a failure report shows."""
@@ -14,11 +16,15 @@ LAST = 40
 UNTOLD = frozenset({Kind.STARTED, Kind.LINK_UP, Kind.VOTE_ASKED, Kind.GROUP_STARTING, Kind.GROUP_STOPPING})
 """Announcements that the story leaves out: their ends are in it."""
 
+Recording = Callable[[Node], Callable[[float, Event], list[Effect]]]
+"""Takes the node of a new life, and gives what is to be called in place of its `step`."""
+
 
 class Trace:
     """`note` is for what a reader wants to see, `digest` for what only has to be the same in a second run."""
 
-    def __init__(self, show: Callable[[str], None] | None = None) -> None:
+    def __init__(self, show: Callable[[str], None] | None = None, recording: Recording | None = None) -> None:
+        self.recording = recording
         self._hash = hashlib.blake2b(digest_size=16)
         self._show = show
         self.last: deque[str] = deque(maxlen=LAST)

@@ -58,6 +58,7 @@ class Process:
     ) -> None:
         self._universe = universe
         self.node = node
+        self._recorded_step = universe.trace.recording(node) if universe.trace.recording else None
         self.name = node.name
         self.incarnation = node.me.incarnation
         self.born = node.me.started_at
@@ -107,7 +108,7 @@ class Process:
         self._decide(now, event)
 
     def _decide(self, now: float, event: Event) -> None:
-        effects = self.node.step(now, event)
+        effects = (self._recorded_step or self.node.step)(now, event)
         self._universe.digest(self.label, f"{type(event).__name__}{effects!r}")
         self._perform(effects)
 
