@@ -26,10 +26,7 @@ PATIENCE = 420.0
 def report(args: argparse.Namespace) -> int:
     name = f"hamgr-report-{time.strftime('%Y%m%d-%H%M%S')}"
     path = args.file / f"{name}.tar.gz" if args.file.is_dir() else args.file
-    if os.path.lexists(path):
-        raise WrongUsage(f"{path} exists; name another file")
-    if not os.access(path.parent, os.W_OK):
-        raise WrongUsage(f"{path.parent} is missing, or you can't write there; name another file")
+    check_new(path)
     if sys.stderr.isatty():
         print("asking the nodes ...", file=sys.stderr)
     reports = _from_elsewhere(args) if args.remote or is_client_only() else _on_a_node(args)
@@ -40,7 +37,7 @@ def report(args: argparse.Namespace) -> int:
         print(f"hamgr report: {node} is missing: {problem}. Run `hamgr report` there too", file=sys.stderr)
     if not included:
         return FAILED
-    _write(path, report_file.archive(name, reports))
+    write_new(path, report_file.archive(name, reports))
     if args.json:
         print(json.dumps({"file": str(path), "nodes": included, "missing": missing}))
     else:
@@ -49,7 +46,15 @@ def report(args: argparse.Namespace) -> int:
     return DONE
 
 
-def _write(path: Path, content: bytes) -> None:
+def check_new(path: Path) -> None:
+    """Before the long work, whose result `write_new` takes."""
+    if os.path.lexists(path):
+        raise WrongUsage(f"{path} exists; name another file")
+    if not os.access(path.parent, os.W_OK):
+        raise WrongUsage(f"{path.parent} is missing, or you can't write there; name another file")
+
+
+def write_new(path: Path, content: bytes) -> None:
     try:
         create_file(path, content)
     except OSError as error:

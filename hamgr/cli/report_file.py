@@ -44,6 +44,7 @@ ABOUT = {
 _NEVER = (
     "keys, certificates and the state database: they hold secrets, or lead to them",
     "comments in the configuration, and each value shown as ***: they may hold secrets",
+    "the recording of each node's decisions: `hamgr replay --save FILE` on that node writes it",
     "the arbiter's files and log: it is not a node",
     "the logs of the kernel and of your services: hamgr does not know their secrets",
 )
