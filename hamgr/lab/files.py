@@ -9,6 +9,7 @@ import secrets
 import shutil
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 
 from hamgr.config.model import Role
@@ -247,7 +248,7 @@ def write(options: Options, layout: Layout) -> None:
     if any(LINKS[name].network == WIRE for name in options.links):
         layout.wire.mkdir()
     if options.tls or options.admin:
-        _make_certificates(options, layout)
+        make_certificates(layout.tls, {node: layout.disk(node) for node in options.node_names})
     if options.admin:
         _make_people(layout)
     layout.nginx_script.write_text(nginx_script(layout.here))
@@ -283,13 +284,13 @@ def _hamgr(*words: str) -> None:
         raise LabError(f"`hamgr {' '.join(words)}` ended with {done.returncode}: {done.stderr.strip()}")
 
 
-def _make_certificates(options: Options, layout: Layout) -> None:
+def make_certificates(authority: Path, disks: Mapping[str, Path]) -> None:
     """An authority, and a certificate for each node on its own disk, as docs/keys.md shows it."""
-    _hamgr("tls", "ca", str(layout.tls))
-    for node in options.node_names:
-        _hamgr("tls", "issue", str(layout.tls), node)
+    _hamgr("tls", "ca", str(authority))
+    for node, disk in disks.items():
+        _hamgr("tls", "issue", str(authority), node)
         for file in ("pem", "key"):
-            (layout.tls / f"{node}.{file}").rename(layout.disk(node) / f"node.{file}")
+            (authority / f"{node}.{file}").rename(disk / f"node.{file}")
 
 
 def _make_people(layout: Layout) -> None:

@@ -133,16 +133,7 @@ class Machine:
             subprocess.run(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, check=True)
 
     def _spawn(self, service: str, command: list[str]) -> int:
-        with self._log(service).open("ab") as log:
-            return subprocess.Popen(
-                command,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                cwd="/",
-                start_new_session=True,
-                preexec_fn=_unblock_signals,
-            ).pid
+        return spawn(command, self._log(service))
 
     def _reap(self) -> None:
         while True:
@@ -158,6 +149,20 @@ class Machine:
 
     def _log(self, service: str) -> Path:
         return self._layout.log(f"{self._name}-{service}")
+
+
+def spawn(command: list[str], log: Path) -> int:
+    """Start a service of a machine. Returns its process id; the machine's first process must wait for it."""
+    with log.open("ab") as output:
+        return subprocess.Popen(
+            command,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            cwd="/",
+            start_new_session=True,
+            preexec_fn=_unblock_signals,
+        ).pid
 
 
 def _unblock_signals() -> None:

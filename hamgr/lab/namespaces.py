@@ -8,7 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
 _PACKAGES = {
@@ -18,6 +18,7 @@ _PACKAGES = {
     "nginx": "nginx-light",
     "unshare": "util-linux",
     "nsenter": "util-linux",
+    "pivot_root": "util-linux",
     "mount": "mount",
     "mkfs.ext4": "e2fsprogs",
     "etcd": "etcd-server",
@@ -124,6 +125,14 @@ def children(pid: int) -> list[int]:
 def only_child(pid: int) -> int | None:
     """The process id of the only child of a process; None while it has none."""
     return next(iter(children(pid)), None)
+
+
+def reap_others(ours: Collection[int | None]) -> None:
+    """As PID 1 we inherit what others leave behind; our own children are waited for by those who know them."""
+    for child in children(os.getpid()):
+        if child not in ours:
+            with contextlib.suppress(ChildProcessError):
+                os.waitpid(child, os.WNOHANG)
 
 
 def wake_visitors(target: int) -> None:

@@ -54,32 +54,45 @@ def _udp(address: str) -> _Asker:
     return _Asker("udp", channel, ask, read)
 
 
+class ArpWitness:
+    """Asks all network cards at an interface whether they hold an IPv4 address."""
+
+    def __init__(self, interface: str) -> None:
+        self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(_ARP))
+        self.socket.bind((interface, _ARP))
+        self.socket.setblocking(False)
+        self._mac = self.socket.getsockname()[4]
+
+    def ask(self, address: str) -> None:
+        # The sender's address is left zero: the question must not change anybody's ARP cache.
+        probe = _ARP_PACKET.pack(1, 0x0800, 6, 4, 1, self._mac, bytes(4), bytes(6), socket.inet_aton(address))
+        self.socket.send(b"\xff" * 6 + self._mac + _ARP.to_bytes(2, "big") + probe)
+
+    def read(self) -> tuple[str, str] | None:
+        """An address, and the card that holds it; None for any other frame. Raises BlockingIOError after the last."""
+        received = self.socket.recv(128)[_FRAME_HEADER:]
+        if len(received) < _ARP_PACKET.size:
+            return None
+        _, _, _, _, operation, holder, held, target, _ = _ARP_PACKET.unpack_from(received)
+        # Gratuitous ARP replies go to all; only what was sent to us answers our question.
+        return (socket.inet_ntoa(held), holder.hex(":")) if (operation, target) == (_ARP_REPLY, self._mac) else None
+
+
 def _arp(address: str, interface: str) -> _Asker:
-    channel = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(_ARP))
-    channel.bind((interface, _ARP))
-    channel.setblocking(False)
-    mac = channel.getsockname()[4]
-    wanted = socket.inet_aton(address)
-    # The sender's address is left zero: the question must not change anybody's ARP cache.
-    probe = _ARP_PACKET.pack(1, 0x0800, 6, 4, 1, mac, bytes(4), bytes(6), wanted)
-    frame = b"\xff" * 6 + mac + _ARP.to_bytes(2, "big") + probe
+    witness = ArpWitness(interface)
     asked = 0.0
 
     def ask(now: float) -> None:
         nonlocal asked
         asked = now
-        channel.send(frame)
+        witness.ask(address)
 
     def read() -> tuple[float, str] | None:
-        received = channel.recv(128)[_FRAME_HEADER:]
-        if len(received) < _ARP_PACKET.size:
-            return None
-        _, _, _, _, operation, holder, held, target, _ = _ARP_PACKET.unpack_from(received)
-        node = node_of_mac(holder.hex(":"))
-        # Gratuitous ARP replies go to all; only what was sent to us answers our question.
-        return (asked, node) if (operation, held, target) == (_ARP_REPLY, wanted, mac) and node else None
+        answer = witness.read()
+        node = node_of_mac(answer[1]) if answer is not None and answer[0] == address else ""
+        return (asked, node) if node else None
 
-    return _Asker("arp", channel, ask, read)
+    return _Asker("arp", witness.socket, ask, read)
 
 
 def probe(asker: _Asker, interval: float) -> None:

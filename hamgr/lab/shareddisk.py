@@ -32,6 +32,10 @@ from hamgr.lab.plan import Layout, Options
 _LOOP_CTL_GET_FREE = 0x4C82
 _LOOP_CONFIGURE = 0x4C0A
 _LOOP_CLR_FD = 0x4C01
+_LOOP_SET_STATUS64 = 0x4C04
+_LO_FLAGS_AUTOCLEAR = 4
+_LOOP_STATUS = struct.Struct("=32x Q 12x I 176x")
+"""Of struct loop_info64 only the size limit and the flags."""
 _LOOP_CONFIG = struct.Struct("=II 52x I 64s 112x 64x")
 """struct loop_config: fd, block size, then of struct loop_info64 only the flags and the file's name."""
 
@@ -75,17 +79,34 @@ def provide(layout: Layout, options: Options, environment: Mapping[str, str]) ->
 
 def attach(image: Path) -> str:
     """A loop device over the file: its path."""
+    device, descriptor = _attach(image, 0)
+    os.close(descriptor)
+    return device
+
+
+def attach_held(image: Path) -> tuple[str, int]:
+    """As `attach`, with a descriptor. The kernel frees the device when that is closed and nobody else uses it."""
+    return _attach(image, _LO_FLAGS_AUTOCLEAR)
+
+
+def _attach(image: Path, flags: int) -> tuple[str, int]:
     with _open("/dev/loop-control", os.O_RDWR) as control, _open(image, os.O_RDWR) as file:
         while True:
             device = f"/dev/loop{fcntl.ioctl(control, _LOOP_CTL_GET_FREE)}"
             try:
                 with _open(device, os.O_RDWR) as loop:
                     name = str(image).encode()[-63:]
-                    fcntl.ioctl(loop, _LOOP_CONFIGURE, _LOOP_CONFIG.pack(file, 0, 0, name))
-                return device
+                    fcntl.ioctl(loop, _LOOP_CONFIGURE, _LOOP_CONFIG.pack(file, 0, flags, name))
+                    return device, os.dup(loop)
             except OSError as error:
                 if error.errno != errno.EBUSY:  # Another took it first: ask for the next.
                     raise
+
+
+def cut_path(descriptor: int, cut: bool) -> None:
+    """Let each read and write of a held device fail, as when its cable is pulled; or let them work again."""
+    # A device of one byte has no sector; 0 is the whole file.
+    fcntl.ioctl(descriptor, _LOOP_SET_STATUS64, _LOOP_STATUS.pack(int(cut), _LO_FLAGS_AUTOCLEAR))
 
 
 def detach(device: str) -> None:

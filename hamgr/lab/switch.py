@@ -6,11 +6,12 @@ carrier stays up, so the daemons must find it out by themselves, which is the ha
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 from hamgr.lab.devices import Devices, inside
 from hamgr.lab.namespaces import run_tool
-from hamgr.lab.plan import NETWORKS, NODE_NAMES, Port
+from hamgr.lab.plan import NODE_NAMES, Port
 
 
 @dataclass(slots=True)
@@ -77,14 +78,15 @@ def _chain(hook: str, rules: list[str]) -> list[str]:
 class Switch:
     """Builds the bridges at once; then plugs machines in and applies faults."""
 
-    def __init__(self, bmc_addresses: list[str]) -> None:
+    def __init__(self, networks: Sequence[str], addresses: Iterable[tuple[str, str]]) -> None:
+        """addresses: those of the world itself, as for its BMCs; each is a network and an address with its prefix."""
         self.faults = Faults()
         self._devices = devices = Devices()
         devices.set_up("lo")
-        for network in NETWORKS:
-            devices.add_bridge(f"br-{network}", _bridge_mac(network))
-        for address in bmc_addresses:
-            devices.add_address("br-mgmt", f"{address}/24")
+        for number, network in enumerate(networks):
+            devices.add_bridge(f"br-{network}", _bridge_mac(number))
+        for network, address in addresses:
+            devices.add_address(f"br-{network}", address)
 
     def plug(self, ports: tuple[Port, ...], pid: int) -> None:
         """Give the machine whose PID 1 is `pid` its network cards, each with its addresses and a cable to here."""
@@ -112,8 +114,8 @@ class Switch:
         run_tool(["nft", "-f", "-"], self.faults.ruleset())
 
 
-def _bridge_mac(network: str) -> str:
+def _bridge_mac(number: int) -> str:
     """A fixed hardware address: left alone, a bridge takes its lowest port's, so that the BMCs, which live on it, would
     move to another one in their neighbours' eyes whenever a machine is switched on or off.
     """
-    return f"02:77:00:01:00:{NETWORKS.index(network):02x}"
+    return f"02:77:00:01:{number >> 8:02x}:{number & 255:02x}"

@@ -38,6 +38,12 @@ class StandInWatchdog:
         armed = fed[-1:] != _DISARM
         self._timer = asyncio.get_running_loop().call_later(self._timeout, self._due) if armed else None
 
+    def disarm(self) -> None:
+        """Its machine has lost its power."""
+        self._read()
+        if self._timer is not None:
+            self._timer.cancel()
+
     def _due(self) -> None:
         self._timer = None
         fed = self._read()

@@ -10,12 +10,15 @@ from __future__ import annotations
 import os
 import random
 import select
+import subprocess
 import sys
 import time
 import tty
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+
+from hamgr.lab.namespaces import LabError
 
 BITS_PER_BYTE = 10
 """8N1: a start bit, eight data bits, a stop bit."""
@@ -92,6 +95,23 @@ class Wire:
                     case ["heal"]:
                         self._cut, self._noise = False, 0.0
             yield True
+
+
+class LaidWire:
+    """The process of a cable, for the world that has laid it. Raises LabError if it does not come up."""
+
+    def __init__(self, directory: Path, baud: int, log: Path) -> None:
+        command = [sys.executable, "-m", "hamgr.lab.wire", str(directory), str(baud)]
+        with log.open("ab") as errors:
+            process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True)
+        assert process.stdout is not None
+        if process.stdout.readline() != "ready\n":
+            raise LabError(f"the serial line did not come up; see {log}")
+        self._process = process
+        self.pid = process.pid
+
+    def order(self, words: str) -> None:
+        print(words, file=self._process.stdin, flush=True)
 
 
 def main() -> None:

@@ -8,16 +8,12 @@ it was started with --detached; and whatever ends it, the kernel ends all that i
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import json
 import os
-import select
 import signal
-import subprocess
 import sys
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,28 +23,18 @@ from hamgr.lab import shareddisk
 from hamgr.lab.bmc import Bmc, BmcError
 from hamgr.lab.files import BMC_USER
 from hamgr.lab.links import LINKS, WIRE
-from hamgr.lab.namespaces import LabError, children, new_machine, only_child, wake_visitors
-from hamgr.lab.plan import Fencing, Layout, Options, Port, bmc_address, ports
+from hamgr.lab.namespaces import LabError, reap_others
+from hamgr.lab.plan import NETWORKS, Fencing, Layout, Options, Port, bmc_address, ports
 from hamgr.lab.power import PowerWire
+from hamgr.lab.running import RunningMachine
 from hamgr.lab.switch import Switch
 from hamgr.lab.watchdog import StandInWatchdog
+from hamgr.lab.wire import LaidWire
 
 BOOT_TIMEOUT = 20.0
-DEATH_TIMEOUT = 5.0
 BMC_PORT = 623
 
-_VISITOR_CHECK = 0.02
-
 Request = dict[str, Any]
-
-
-@dataclass(slots=True)
-class RunningMachine:
-    """A machine that is on. pid: its first process, as the world numbers it; pidfd: the same for ever."""
-
-    shell: subprocess.Popen[str]
-    pid: int
-    pidfd: int
 
 
 class World:
@@ -75,8 +61,8 @@ class World:
             "loss": self._loss,
             "wire": self._order_wire,
         }
-        self._wire: subprocess.Popen[str] | None = None
-        self._switch = Switch([self.bmc_address(node) for node in self._options.node_names])
+        self._wire: LaidWire | None = None
+        self._switch = Switch(NETWORKS, [("mgmt", f"{self.bmc_address(node)}/24") for node in self._options.node_names])
 
     # A world with other machines overrides the next four methods.
     def ports(self, machine: str) -> tuple[Port, ...]:
@@ -109,7 +95,7 @@ class World:
             for node, wire in self._wires.items():
                 self._bmcs[node] = self._new_bmc(node, wire)
         if any(LINKS[name].network == WIRE for name in self._options.links):
-            self._wire = self._lay_wire()
+            self._wire = LaidWire(self._layout.wire, self._options.baud, self._layout.log("wire"))
         # All are started before any is waited for: nodes that boot together see one another within
         # `initdead`.
         starting = [(name, self._start(name)) for name in self.first_machines()]
@@ -152,18 +138,13 @@ class World:
         disk = self._shared_disk_of(name)
         if disk is not None:
             shareddisk.lose_power(disk, machine.pid)
-        signal.pidfd_send_signal(machine.pidfd, signal.SIGKILL)
-        self._await_death(name, machine)
+        machine.kill(self._reap)
         if disk is not None:
             shareddisk.await_release(disk)
-        os.close(machine.pidfd)
         if name in self._wires:
             self._wires[name].show(on=False)
         _log(f"{name} is off, in {1000 * (time.monotonic() - began):.1f} ms")
-        machine.shell.wait()
-        for stream in (machine.shell.stdin, machine.shell.stdout):
-            if stream is not None:
-                stream.close()
+        machine.close()
 
     def _watchdog_bites(self, node: str) -> None:
         if node in self._on:
@@ -174,21 +155,11 @@ class World:
         has_one = self._options.shared_disk and name in self._options.node_names
         return self._layout.shared_disk(name) if has_one else None
 
-    def _lay_wire(self) -> subprocess.Popen[str]:
-        command = [sys.executable, "-m", "hamgr.lab.wire", str(self._layout.wire), str(self._options.baud)]
-        with self._layout.log("wire").open("ab") as log:
-            wire = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
-        assert wire.stdout is not None
-        if wire.stdout.readline() != "ready\n":
-            raise LabError(f"the serial line did not come up; see {self._layout.log('wire')}")
-        return wire
-
     def _order_wire(self, request: Request) -> None:
         """`cut`, `noise SHARE` or `heal` the serial line."""
-        if self._wire is None or self._wire.stdin is None:
+        if self._wire is None:
             raise LabError("no serial line in this lab")
-        self._wire.stdin.write(f"{request['order']}\n")
-        self._wire.stdin.flush()
+        self._wire.order(str(request["order"]))
 
     def _plug(self, request: Request, plugged: bool) -> None:
         """Pull a cable out, or put it back: the machine's card loses its carrier, or finds it again."""
@@ -214,53 +185,23 @@ class World:
         return True
 
     def _start(self, name: str) -> RunningMachine:
-        command = self.first_process(name)
-        with self._layout.log(f"{name}-machine").open("ab") as log:
-            shell = subprocess.Popen(
-                new_machine(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True
-            )
-        pid = None
-        while pid is None:
-            pid = only_child(shell.pid)
-            if pid is None and shell.poll() is not None:
-                raise LabError(f"{name} did not start; see {self._layout.log(f'{name}-machine')}")
-        machine = RunningMachine(shell, pid, os.pidfd_open(pid))
-        self._on[name] = machine
+        machine = self._on[name] = RunningMachine(name, self.first_process(name), self._layout.log(f"{name}-machine"))
         if name in self._wires:
             self._wires[name].show(on=True)
-        self._switch.plug(self.ports(name), pid)
-        assert shell.stdin is not None
-        shell.stdin.write("go\n")
-        shell.stdin.flush()
+        self._switch.plug(self.ports(name), machine.pid)
+        machine.boot()
         return machine
 
     def _await_boot(self, name: str, machine: RunningMachine) -> None:
-        assert machine.shell.stdout is not None
-        readable = select.select([machine.shell.stdout], [], [], BOOT_TIMEOUT)[0]
-        if not readable or machine.shell.stdout.readline() != "booted\n":
+        if not machine.has_booted(BOOT_TIMEOUT):
             logs = self._layout.log(f"{name}-machine").parent
             raise LabError(f"{name} did not boot within {BOOT_TIMEOUT:g} s; see the logs {logs}/{name}-*")
         _log(f"{name} is on")
 
-    def _await_death(self, name: str, machine: RunningMachine) -> None:
-        """PID 1 of a namespace is reported dead only when all others in it are, and were waited for."""
-        deadline = time.monotonic() + DEATH_TIMEOUT
-        while not select.select([machine.pidfd], [], [], _VISITOR_CHECK)[0]:
-            if time.monotonic() > deadline:
-                raise LabError(f"{name} did not die within {DEATH_TIMEOUT:g} s")
-            # A command that entered the machine is waited for by its nsenter, and that stops itself when the
-            # command is stopped; or by us, when its nsenter was killed.
-            wake_visitors(machine.pid)
-            self._reap()
-
     def _reap(self) -> None:
-        """As PID 1 we inherit what others leave behind; our own children are waited for by those who know them."""
         ours = {machine.shell.pid for machine in self._on.values()} | {bmc.pid for bmc in self._bmcs.values()}
         ours |= {self._wire.pid} if self._wire is not None else set()
-        for child in children(os.getpid()):
-            if child not in ours:
-                with contextlib.suppress(ChildProcessError):
-                    os.waitpid(child, os.WNOHANG)
+        reap_others(ours)
 
     def _machines(self) -> dict[str, object]:
         return {name: self._on[name].pid if name in self._on else None for name in self._options.machine_names}
