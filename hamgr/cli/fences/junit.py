@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 from hamgr.fencing.trial import Finding, Trial, Verdict
 
-_NO_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+NO_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """What XML 1.0 can't hold, and a device may say."""
 
 
@@ -41,7 +41,7 @@ def _counts(found: Sequence[Finding], name: str) -> dict[str, str]:
 def _case(suite: ElementTree.Element, trial: Trial, finding: Finding) -> None:
     names = {"classname": f"{trial.victim}.{trial.device}", "name": finding.check, "time": f"{finding.seconds:.3f}"}
     case = ElementTree.SubElement(suite, "testcase", names)
-    text = _NO_XML.sub("?", finding.text)
+    text = NO_XML.sub("?", finding.text)
     match finding.verdict:
         case Verdict.FAILED:
             ElementTree.SubElement(case, "failure", {"message": text, "type": finding.check}).text = text
