@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from pyipmi.interfaces.rmcpplus import CIPHER_SUITES
@@ -33,6 +34,7 @@ from fence_agents.agent import (
 from fence_agents.ipmi_lan import AUTHENTICATIONS, LONGEST_PASSWORD_1_5, LONGEST_PASSWORD_2_0
 from fence_agents.ipmi_session import ConnectionLost, Login, OrderRefused, ask, session
 from fence_agents.options import Action, Option, OptionKind, is_true
+from hamgr.machine.words import WAS_OFF, WAS_ON
 
 ORDER_ATTEMPTS = 3
 """How often a power order is given when the BMC refuses it, for instance because it is busy."""
@@ -80,6 +82,8 @@ class Bmc:
         self._method = values["method"]
         self._power_timeout = float(values["power_timeout"])
         self._power_wait = float(values["power_wait"])
+        self._before: Power | None = None
+        """The power state before the last order. It tells a power failure from a hang, and proves nothing."""
 
     def status(self) -> Power:
         with session(self._login) as open_session:
@@ -93,7 +97,7 @@ class Bmc:
 
     def off(self) -> str:
         self._switch(Power.OFF)
-        return "read back"
+        return {Power.ON: f"read back, {WAS_ON}", Power.OFF: f"read back, {WAS_OFF}", None: "read back"}[self._before]
 
     def reboot(self, warn: Warn) -> str:
         if self._method == "cycle":
@@ -142,7 +146,9 @@ class Bmc:
     def _order(self, wanted: Power, deadline: float) -> str:
         """Give the order and wait for it to take effect: "" or why not. Raises OutcomeUnknown after a loss."""
         with session(self._login) as bmc:
-            refusal = ""
+            refusal, self._before = "", None
+            with suppress(FenceError):
+                self._before = self._read(bmc)
             try:
                 try:
                     power_up, power_down = bmc.chassis_control_power_up, bmc.chassis_control_power_down

@@ -9,7 +9,7 @@ from hamgr.core.events import FenceFinished, FenceOutcome
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.answers import Answers
 from hamgr.core.local.disk import Disk
-from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.outbox import Outbox, groups_as_fact
 from hamgr.core.local.this_node import ThisNode
 from hamgr.core.messages import microseconds
 from hamgr.core.peers.membership import Membership
@@ -65,9 +65,12 @@ class FenceRuns:
             )
             self._disk.persist(record)
             text = f"fencing {plan.node} at level {plan.level + 1}: {plan.reason}"
-            self._outbox.tell(
-                Kind.FENCE_ASKED, text, plan.node, level=str(plan.level + 1), epoch=str(coordinator.epoch)
-            )
+            facts = {"level": str(plan.level + 1), "epoch": str(coordinator.epoch), "reason": plan.reason}
+            if plan.operator:
+                facts["operator"] = plan.operator
+            if (beat := self._membership.peers[plan.node].heartbeat) is not None and beat.running:
+                facts["ran"] = groups_as_fact(beat.running)
+            self._outbox.tell(Kind.FENCE_ASKED, text, plan.node, **facts)
             self._outbox.emit(Fence(plan.fence, plan.node, plan.level))
 
     def finished(self, now: float, event: FenceFinished) -> None:
@@ -79,10 +82,10 @@ class FenceRuns:
             plan = coordinator.fence_plans.finished(now, event.fence, event.node, event.outcome, event.detail)
         if confirmed:
             text = f"{event.node} is off, confirmed: {event.detail}"
-            self._outbox.tell(Kind.FENCE_CONFIRMED, text, event.node)
+            self._outbox.tell(Kind.FENCE_CONFIRMED, text, event.node, attempts=str(event.attempts))
         else:
             text = f"{event.node} is not fenced ({event.outcome.value}): {event.detail}"
-            self._outbox.tell(Kind.FENCE_FAILED, text, event.node)
+            self._outbox.tell(Kind.FENCE_FAILED, text, event.node, said=event.detail)
         if plan is not None and coordinator is not None and confirmed:
             self._membership.fenced(event.node, now)
             coordinator.fence_confirmed(now, plan)

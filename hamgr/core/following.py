@@ -61,7 +61,7 @@ class Following:
             return
         if self._leadership.take_order(order):
             self._own_groups.allow_starts(self._leases.may_start(now))
-            self._own_groups.order(now, order.run, order.keep)
+            self._own_groups.order(now, order.run, order.keep, order.cleared)
         self._agenda.report_soon()
 
     def must_report(self, now: float) -> bool:

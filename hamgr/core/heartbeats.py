@@ -9,7 +9,7 @@ from hamgr.core.effects import Kind, Send
 from hamgr.core.local.agenda import Agenda
 from hamgr.core.local.condition import Condition
 from hamgr.core.local.disk import Disk
-from hamgr.core.local.outbox import Outbox
+from hamgr.core.local.outbox import Outbox, groups_as_fact
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
@@ -48,6 +48,8 @@ class Heartbeats:
     def __post_init__(self) -> None:
         self._said_load = 0
         """What we run, as we said last. Of two nodes who runs more shoots first: both must know who that is."""
+        self._ran: dict[str, tuple[str, ...]] = {}
+        """Peer -> the groups that it named last. A lost peer has no heartbeat any more."""
 
     def heard(self, now: float, link: str, peer: Peer, incarnation: int, beat: Heartbeat) -> None:
         """Take in a heartbeat; who leads, and in which epoch, is learned from it."""
@@ -55,6 +57,7 @@ class Heartbeats:
         self.changes(now, self._membership.heartbeat(now, link, peer.name, incarnation, beat))
         if peer.heartbeat is not beat or not peer.heard:
             return  # whoever does not hear us leads us nowhere
+        self._ran[peer.name] = beat.running
         if before is None or _substance(before) != _substance(beat):
             self._agenda.decide_anew()
             self._mesh.look_again()
@@ -112,7 +115,7 @@ class Heartbeats:
                 self._outbox.tell(Kind.NODE_UP, f"{name} is heard", name)
                 self._agenda.beat_soon()
             case Change.RESTARTED:
-                self._outbox.tell(Kind.NODE_UP, f"{name} has restarted", name)
+                self._outbox.tell(Kind.NODE_UP, f"{name} has restarted", name, restarted="yes")
                 self._life_is_over(now, name)
             case Change.SUSPECTED:
                 why = f"nothing heard for {silent_ms} ms"
@@ -124,7 +127,15 @@ class Heartbeats:
             case Change.DEAD:
                 why = "it does not hear us" if changed.deaf else "no link hears it"
                 text = f"{name} is dead: {why} for {silent_ms} ms"
-                self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=silent_ms)
+                heard = self._membership.peers[name].link_heard
+                facts = {
+                    "links_ms": " ".join(f"{link}:{(now - at) * 1000:.0f}" for link, at in heard.items()),
+                    "ran": groups_as_fact(self._ran.get(name, ())),
+                    "deaf": "yes" * changed.deaf,
+                    "own_down": "; ".join(f"{link}: {why}" for link, why in self._membership.own_down.items()),
+                }
+                facts = {key: fact for key, fact in facts.items() if fact}
+                self._outbox.tell(Kind.NODE_DEAD, text, name, silent_ms=silent_ms, **facts)
                 self._life_is_over(now, name)
         self._agenda.decide_anew()
         self._mesh.look_again()

@@ -7,7 +7,7 @@ This is one list, as `proto/hamgr/v1/cluster.proto` is, so that a reader can hol
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from hamgr.core.cluster import GroupState
@@ -113,6 +113,8 @@ class Order:
     number: int
     run: tuple[str, ...] = ()
     keep: tuple[str, ...] = ()
+    cleared: str = field(default="", compare=False, repr=False)
+    """For people: the clause of the takeover rule that cleared each other node, as in "a:fenced c:stopped-there"."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -410,6 +412,19 @@ class ArbiterReport:
 
 
 @dataclass(frozen=True, slots=True)
+class LastHeard:
+    """What an arbiter knows of another node when it votes. Nothing is decided by it.
+
+    before_ms: its last report came so long before the report that is answered. hung_up: its connection was closed
+    right after that, as the kernel does it when a process dies.
+    """
+
+    node: str
+    before_ms: int
+    hung_up: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class ArbiterAnswer:
     """The arbiter's answer to a report, each report at once; again, unasked, when a settle time ended.
 
@@ -440,6 +455,8 @@ class ArbiterAnswer:
     """The nodes that count as off, and told the arbiter after that that they run groups."""
     revision: int = 0
     """Its `REVISION`. An older arbiter drops what it does not know from the cluster state."""
+    heard: tuple[LastHeard, ...] = field(default=(), compare=False, repr=False)
+    """Sent with a granted claim: the nodes that the claimant does not hear."""
 
 
 Body: TypeAlias = (

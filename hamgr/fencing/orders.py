@@ -19,6 +19,7 @@ from hamgr.fencing.calls import AgentCalls
 from hamgr.fencing.process import AgentExit, AgentNotRun
 from hamgr.fencing.verdict import Evidence, Judgement, Order, Reading, judge
 from hamgr.fencing.worker_client import WorkerLost
+from hamgr.machine.words import WAS_OFF, WAS_ON
 
 log = logging.getLogger(__name__)
 
@@ -98,7 +99,21 @@ class Orders:
         if agent in known_agents.KEYS:
             return await self._take_key(device)
         off = await self._off(device)
-        return off if off.order is not Order.DONE else await self._read_back(device, off)
+        if off.order is not Order.DONE:
+            return off
+        return await self._read_back(device, replace(off, before=self._power_before(device, off.said)))
+
+    def _power_before(self, device: FenceDeviceConfig, said: str) -> str:
+        """The agents of ClusterLabs look before they switch. A port that was open says nothing of a machine's power."""
+        metadata = self._calls.known.get(device.agent)
+        if (
+            known_agents.name(device) in known_agents.WITHOUT_POWER
+            or device.unfence
+            or not metadata
+            or metadata.automatic
+        ):
+            return ""
+        return {"Success: Powered OFF": WAS_ON, "Success: Already OFF": WAS_OFF}.get(said, "")
 
     async def _ask(self, device: FenceDeviceConfig) -> Evidence:
         """An agent that switches nothing, whether the next may go."""

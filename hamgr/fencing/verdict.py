@@ -47,6 +47,7 @@ class Evidence:
     reading: None if the order did not succeed. said: what went wrong, or what the agent's proof is.
     interrupted_before: nobody knows the end of an earlier order of this device, and none was confirmed since.
     echoes: the device's status tells which order it was given last, not what became of the machine.
+    before: for people, the power state that the agent has found.
     """
 
     order: Order
@@ -54,6 +55,7 @@ class Evidence:
     said: str = ""
     interrupted_before: bool = False
     echoes: bool = False
+    before: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +107,7 @@ def _alone(evidence: Evidence) -> tuple[FenceOutcome, str]:
         return FenceOutcome.UNKNOWN, f"{said or 'the order was interrupted'}; it may still take effect"
     match evidence.reading:
         case Reading.OFF:
-            return FenceOutcome.CONFIRMED, "off, read back"
+            return FenceOutcome.CONFIRMED, f"off, read back, {evidence.before}" if evidence.before else "off, read back"
         case Reading.BY_ITSELF:
             return FenceOutcome.CONFIRMED, f"off, {said or 'read back'}"
         case Reading.NONE:

@@ -350,6 +350,7 @@ def _arbiter_answer_out(body: core.ArbiterAnswer) -> pb.ArbiterAnswer:
         why=body.why,
         store=bytes.fromhex(body.store),
         undead=body.undead,
+        heard=[pb.LastHeard(node=one.node, before_ms=one.before_ms, hung_up=one.hung_up) for one in body.heard],
         revision=body.revision,
     )
 
@@ -368,6 +369,7 @@ def _arbiter_answer_in(body: pb.ArbiterAnswer) -> core.ArbiterAnswer:
         body.why,
         store=body.store.hex(),
         undead=tuple(body.undead),
+        heard=tuple(core.LastHeard(one.node, one.before_ms, one.hung_up) for one in body.heard),
         revision=body.revision,
     )
 
@@ -438,8 +440,10 @@ _BODIES: dict[type[core.Body], tuple[str, _Out, _In]] = {
     ),
     core.Order: (
         "order",
-        lambda body: pb.Order(epoch=body.epoch, view=body.view, number=body.number, run=body.run, keep=body.keep),
-        lambda body: core.Order(body.epoch, body.view, body.number, tuple(body.run), tuple(body.keep)),
+        lambda body: pb.Order(
+            epoch=body.epoch, view=body.view, number=body.number, run=body.run, keep=body.keep, cleared=body.cleared
+        ),
+        lambda body: core.Order(body.epoch, body.view, body.number, tuple(body.run), tuple(body.keep), body.cleared),
     ),
     core.Report: ("report", _report_out, _report_in),
     core.Farewell: (

@@ -21,6 +21,12 @@ LOST_ON_THE_WAY = re.compile(
 )
 """A node answers like this when it has passed a request on, and does not know the outcome itself."""
 
+WAS_ON, WAS_OFF = "it was on before", "it was off already"
+"""What a power switch has found when it fenced. `hamgr why` looks for these words."""
+
+CAME_BACK, CLOCK_SET, EVENTS_DROPPED = JOURNAL_KINDS = "came-back", "clock-set", "events-dropped"
+"""The kinds of events that only the journal has."""
+
 _IN_A_SENTENCE = {
     "left": "has left the cluster",
     "unseen": "has not been heard yet",
@@ -49,12 +55,28 @@ def first_few(things: Sequence[object], most: int, others: str = "more") -> str:
     return ", ".join(map(str, things[:most])) + rest
 
 
+def listed(things: Sequence[str], word: str = "and") -> str:
+    """As in "a, b and c"."""
+    return f" {word} ".join(filter(None, (", ".join(things[:-1]), *things[-1:])))
+
+
 def about(seconds: float) -> str:
     """As in "40 seconds", "5 minutes" and "3 hours"."""
     for unit, length in (("day", 86400), ("hour", 3600), ("minute", 60)):
         if seconds >= 1.5 * length:
             return counted(round(seconds / length), unit)
     return counted(round(seconds), "second")
+
+
+def lasting(seconds: float) -> str:
+    """As in "40 ms", "1.2 s", "5 min 3 s" and "2 h 0 min"."""
+    if seconds < 0.9995:
+        return f"{seconds * 1000:.0f} ms"
+    if seconds < 59.95:
+        return f"{seconds:.1f} s"
+    if seconds < 3599.5:
+        return "{} min {} s".format(*divmod(round(seconds), 60))
+    return "{} h {} min".format(*divmod(round(seconds / 60), 60)) if seconds < 2 * 86400 else about(seconds)
 
 
 def clock_here(now: float) -> str:

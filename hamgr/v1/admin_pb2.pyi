@@ -404,20 +404,22 @@ class Event(_message.Message):
     def __init__(self, number: _Optional[int] = ..., time: _Optional[float] = ..., monotonic: _Optional[float] = ..., reporter: _Optional[str] = ..., kind: _Optional[str] = ..., node: _Optional[str] = ..., group: _Optional[str] = ..., link: _Optional[str] = ..., text: _Optional[str] = ..., facts: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class EventsRequest(_message.Message):
-    __slots__ = ("since", "until", "group", "node", "kinds", "last")
+    __slots__ = ("since", "until", "group", "node", "kinds", "last", "with_cluster")
     SINCE_FIELD_NUMBER: _ClassVar[int]
     UNTIL_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     KINDS_FIELD_NUMBER: _ClassVar[int]
     LAST_FIELD_NUMBER: _ClassVar[int]
+    WITH_CLUSTER_FIELD_NUMBER: _ClassVar[int]
     since: float
     until: float
     group: str
     node: str
     kinds: _containers.RepeatedScalarFieldContainer[str]
     last: int
-    def __init__(self, since: _Optional[float] = ..., until: _Optional[float] = ..., group: _Optional[str] = ..., node: _Optional[str] = ..., kinds: _Optional[_Iterable[str]] = ..., last: _Optional[int] = ...) -> None: ...
+    with_cluster: bool
+    def __init__(self, since: _Optional[float] = ..., until: _Optional[float] = ..., group: _Optional[str] = ..., node: _Optional[str] = ..., kinds: _Optional[_Iterable[str]] = ..., last: _Optional[int] = ..., with_cluster: _Optional[bool] = ...) -> None: ...
 
 class EventRecord(_message.Message):
     __slots__ = ("events", "earlier", "problem")
@@ -428,6 +430,58 @@ class EventRecord(_message.Message):
     earlier: int
     problem: str
     def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., earlier: _Optional[int] = ..., problem: _Optional[str] = ...) -> None: ...
+
+class KeptEvent(_message.Message):
+    __slots__ = ("life", "time", "event")
+    LIFE_FIELD_NUMBER: _ClassVar[int]
+    TIME_FIELD_NUMBER: _ClassVar[int]
+    EVENT_FIELD_NUMBER: _ClassVar[int]
+    life: int
+    time: float
+    event: bytes
+    def __init__(self, life: _Optional[int] = ..., time: _Optional[float] = ..., event: _Optional[bytes] = ...) -> None: ...
+
+class KeptEvents(_message.Message):
+    __slots__ = ("events", "boot", "rest")
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    BOOT_FIELD_NUMBER: _ClassVar[int]
+    REST_FIELD_NUMBER: _ClassVar[int]
+    events: _containers.RepeatedCompositeFieldContainer[KeptEvent]
+    boot: float
+    rest: int
+    def __init__(self, events: _Optional[_Iterable[_Union[KeptEvent, _Mapping]]] = ..., boot: _Optional[float] = ..., rest: _Optional[int] = ...) -> None: ...
+
+class EventRange(_message.Message):
+    __slots__ = ("reporter", "life", "low", "high", "age")
+    REPORTER_FIELD_NUMBER: _ClassVar[int]
+    LIFE_FIELD_NUMBER: _ClassVar[int]
+    LOW_FIELD_NUMBER: _ClassVar[int]
+    HIGH_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    reporter: str
+    life: int
+    low: int
+    high: int
+    age: float
+    def __init__(self, reporter: _Optional[str] = ..., life: _Optional[int] = ..., low: _Optional[int] = ..., high: _Optional[int] = ..., age: _Optional[float] = ...) -> None: ...
+
+class EventStreamsRequest(_message.Message):
+    __slots__ = ("after", "age")
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    after: int
+    age: float
+    def __init__(self, after: _Optional[int] = ..., age: _Optional[float] = ...) -> None: ...
+
+class EventStreams(_message.Message):
+    __slots__ = ("streams", "changed", "more")
+    STREAMS_FIELD_NUMBER: _ClassVar[int]
+    CHANGED_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    streams: _containers.RepeatedCompositeFieldContainer[EventRange]
+    changed: int
+    more: bool
+    def __init__(self, streams: _Optional[_Iterable[_Union[EventRange, _Mapping]]] = ..., changed: _Optional[int] = ..., more: _Optional[bool] = ...) -> None: ...
 
 class DrillResult(_message.Message):
     __slots__ = ("proof", "node", "subject", "result", "text", "cure", "time", "due")

@@ -341,18 +341,20 @@ class ViewUpdate(_message.Message):
     def __init__(self, state: _Optional[_Union[ClusterState, _Mapping]] = ...) -> None: ...
 
 class Order(_message.Message):
-    __slots__ = ("epoch", "view", "number", "run", "keep")
+    __slots__ = ("epoch", "view", "number", "run", "keep", "cleared")
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     VIEW_FIELD_NUMBER: _ClassVar[int]
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     KEEP_FIELD_NUMBER: _ClassVar[int]
+    CLEARED_FIELD_NUMBER: _ClassVar[int]
     epoch: int
     view: int
     number: int
     run: _containers.RepeatedScalarFieldContainer[str]
     keep: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, epoch: _Optional[int] = ..., view: _Optional[int] = ..., number: _Optional[int] = ..., run: _Optional[_Iterable[str]] = ..., keep: _Optional[_Iterable[str]] = ...) -> None: ...
+    cleared: str
+    def __init__(self, epoch: _Optional[int] = ..., view: _Optional[int] = ..., number: _Optional[int] = ..., run: _Optional[_Iterable[str]] = ..., keep: _Optional[_Iterable[str]] = ..., cleared: _Optional[str] = ...) -> None: ...
 
 class GroupReport(_message.Message):
     __slots__ = ("group", "state", "barred", "detail", "unready", "soon", "doubtful", "untouched", "failure", "failed_at")
@@ -687,7 +689,7 @@ class ArbiterReport(_message.Message):
     def __init__(self, sent_us: _Optional[int] = ..., epoch: _Optional[int] = ..., coordinator: _Optional[str] = ..., initialised: _Optional[bool] = ..., claim: _Optional[int] = ..., alive: _Optional[_Iterable[str]] = ..., health: _Optional[int] = ..., load: _Optional[int] = ..., state: _Optional[_Union[ClusterState, _Mapping]] = ..., nodes: _Optional[_Iterable[str]] = ..., tie_breaker: _Optional[str] = ..., deadtime: _Optional[float] = ..., settle: _Optional[float] = ..., vote_seen: _Optional[int] = ..., votes: _Optional[_Iterable[int]] = ..., arbiter_votes: _Optional[int] = ..., store: _Optional[bytes] = ..., stored: _Optional[_Union[Stamp, _Mapping]] = ..., config: _Optional[bytes] = ..., applied: _Optional[int] = ...) -> None: ...
 
 class ArbiterAnswer(_message.Message):
-    __slots__ = ("echo_us", "voter", "epoch", "coordinator", "vote_epoch", "voted_for", "stored", "refused", "state", "keys", "why", "store", "undead", "revision", "double")
+    __slots__ = ("echo_us", "voter", "epoch", "coordinator", "vote_epoch", "voted_for", "stored", "refused", "state", "keys", "why", "store", "undead", "revision", "double", "heard")
     ECHO_US_FIELD_NUMBER: _ClassVar[int]
     VOTER_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
@@ -703,6 +705,7 @@ class ArbiterAnswer(_message.Message):
     UNDEAD_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     DOUBLE_FIELD_NUMBER: _ClassVar[int]
+    HEARD_FIELD_NUMBER: _ClassVar[int]
     echo_us: int
     voter: bool
     epoch: int
@@ -718,7 +721,18 @@ class ArbiterAnswer(_message.Message):
     undead: _containers.RepeatedScalarFieldContainer[str]
     revision: int
     double: str
-    def __init__(self, echo_us: _Optional[int] = ..., voter: _Optional[bool] = ..., epoch: _Optional[int] = ..., coordinator: _Optional[str] = ..., vote_epoch: _Optional[int] = ..., voted_for: _Optional[str] = ..., stored: _Optional[_Union[Stamp, _Mapping]] = ..., refused: _Optional[str] = ..., state: _Optional[_Union[ClusterState, _Mapping]] = ..., keys: _Optional[_Iterable[_Union[OpenKey, _Mapping]]] = ..., why: _Optional[str] = ..., store: _Optional[bytes] = ..., undead: _Optional[_Iterable[str]] = ..., revision: _Optional[int] = ..., double: _Optional[str] = ...) -> None: ...
+    heard: _containers.RepeatedCompositeFieldContainer[LastHeard]
+    def __init__(self, echo_us: _Optional[int] = ..., voter: _Optional[bool] = ..., epoch: _Optional[int] = ..., coordinator: _Optional[str] = ..., vote_epoch: _Optional[int] = ..., voted_for: _Optional[str] = ..., stored: _Optional[_Union[Stamp, _Mapping]] = ..., refused: _Optional[str] = ..., state: _Optional[_Union[ClusterState, _Mapping]] = ..., keys: _Optional[_Iterable[_Union[OpenKey, _Mapping]]] = ..., why: _Optional[str] = ..., store: _Optional[bytes] = ..., undead: _Optional[_Iterable[str]] = ..., revision: _Optional[int] = ..., double: _Optional[str] = ..., heard: _Optional[_Iterable[_Union[LastHeard, _Mapping]]] = ...) -> None: ...
+
+class LastHeard(_message.Message):
+    __slots__ = ("node", "before_ms", "hung_up")
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
+    HUNG_UP_FIELD_NUMBER: _ClassVar[int]
+    node: str
+    before_ms: int
+    hung_up: bool
+    def __init__(self, node: _Optional[str] = ..., before_ms: _Optional[int] = ..., hung_up: _Optional[bool] = ...) -> None: ...
 
 class Frame(_message.Message):
     __slots__ = ("data",)

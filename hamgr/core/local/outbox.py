@@ -6,12 +6,19 @@ where whatever stands behind a record waits until that is on disk (`Persist` is 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from hamgr.core.effects import Announce, Effect, Kind, Probe, Send, StartGroup, StopGroup
 from hamgr.core.messages import Body, Resync, RetransmitRequest
 from hamgr.core.peers.delivery import Delivery
 from hamgr.core.peers.membership import Peer
+
+MOST_NAMED = 10
+
+
+def groups_as_fact(groups: Sequence[str]) -> str:
+    """Their names. A long list ends with "..."."""
+    return " ".join([*groups[:MOST_NAMED], *["..."] * (len(groups) > MOST_NAMED)])
 
 
 class Outbox:

@@ -87,6 +87,8 @@ class LocalGroup:
     failure: str = ""
     """What its service said when it failed last; "" once an operator has cleaned up. failure_at: seconds since 1970."""
     failure_at: float = 0.0
+    cleared: str = ""
+    """As in the `Order` that lets it run, until its start has told that."""
 
     @property
     def barred_until(self) -> float:
@@ -263,10 +265,12 @@ class OwnGroups:
         for group in self.groups.values():
             group.instruction = Instruction.NONE
 
-    def order(self, now: float, run: Collection[str], keep: Collection[str]) -> None:
+    def order(self, now: float, run: Collection[str], keep: Collection[str], cleared: str = "") -> None:
         run, keep = set(run), set(keep)
         for name, group in self.groups.items():
             if name in run:
+                if group.instruction is not Instruction.RUN:
+                    group.cleared = cleared if group.state is not GroupState.STARTED else ""
                 group.instruction = Instruction.RUN
             else:
                 group.instruction = Instruction.KEEP if name in keep else Instruction.RELEASE
@@ -362,7 +366,7 @@ class OwnGroups:
         if was_start or was_stop:
             self._ended(now, name, group, state)
         if state is GroupState.FAILED and (was_start or before is GroupState.STARTED):
-            self._failed(now, name, group)
+            self._failed(now, name, group, "start" if was_start else "run")
         self._due = min(self._due, group.due)
         self._reconcile(now, name, group)
 
@@ -376,7 +380,7 @@ class OwnGroups:
             text = f"{name} can't be stopped on {self.me}: {group.detail}"
             if not group.begun:
                 text += f"; hamgr has not started it there since the boot, so {self.me} need not be fenced"
-            self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
+            self._tell_failure(text, group, "stop")
             if group.begun:
                 self._remember(now, group, f"it can't be stopped: {group.detail}")
 
@@ -395,13 +399,13 @@ class OwnGroups:
             text = f"{name} can't be {what} on {self.me} yet, and stays as it is: {reason}; hamgr keeps trying"
             self._outbox.tell(Kind.WARNING, text, self.me, name)
 
-    def _failed(self, now: float, name: str, group: LocalGroup) -> None:
+    def _failed(self, now: float, name: str, group: LocalGroup, during: str) -> None:
         if now - group.failed_at > group.spec.failure_timeout:
             group.restarts = 0
         group.failed_at = now
         text = f"{name} failed on {self.me}: {group.detail}"
         if self.is_hands_off(name):
-            self._outbox.tell(Kind.GROUP_FAILED, f"{text}; it is left as it is (maintenance)", self.me, name)
+            self._tell_failure(f"{text}; it is left as it is (maintenance)", group, during)
             return
         self._remember(now, group, group.detail)
         if group.instruction is Instruction.KEEP:
@@ -416,7 +420,10 @@ class OwnGroups:
                 f"; it moves, and stays away from {self.me} until `hamgr cleanup {name}`;"
                 f" if no other node can run it, it is tried here again after {group.barred_until - now:g} s"
             )
-        self._outbox.tell(Kind.GROUP_FAILED, text, self.me, name)
+        self._tell_failure(text, group, during)
+
+    def _tell_failure(self, text: str, group: LocalGroup, during: str) -> None:
+        self._outbox.tell(Kind.GROUP_FAILED, text, self.me, group.spec.name, during=during, said=group.detail)
 
     def _remember(self, now: float, group: LocalGroup, said: str) -> None:
         words = " ".join(said.split())[:LONGEST_FAILURE]
@@ -457,7 +464,8 @@ class OwnGroups:
         group.begun = True
         self._set_state(group, GroupState.STARTING)
         self.changed = True
-        self._outbox.tell(Kind.GROUP_STARTING, f"starting {name} on {self.me}", self.me, name)
+        facts, group.cleared = {"cleared": group.cleared} if group.cleared else {}, ""
+        self._outbox.tell(Kind.GROUP_STARTING, f"starting {name} on {self.me}", self.me, name, **facts)
         self._outbox.act(StartGroup(name))
 
     def _stop(self, now: float, name: str, group: LocalGroup, reason: str) -> None:
@@ -466,7 +474,7 @@ class OwnGroups:
         group.stop_by = now + group.spec.stop_timeout + STOP_GRACE
         self._due = min(self._due, group.due)
         self.changed = True
-        self._outbox.tell(Kind.GROUP_STOPPING, f"stopping {name} on {self.me}: {reason}", self.me, name)
+        self._outbox.tell(Kind.GROUP_STOPPING, f"stopping {name} on {self.me}: {reason}", self.me, name, reason=reason)
         self._outbox.act(StopGroup(name))
 
     def expire(self, now: float) -> None:

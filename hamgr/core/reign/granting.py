@@ -37,6 +37,8 @@ class Granting:
         self._asked_release: set[tuple[str, str]] = set()
         self._known: dict[Stamp, bool] = {}
         """Whether a quorum has stored this state: counted once a round, and not for each group."""
+        self.cleared: dict[str, str] = {}
+        """Node -> the clauses by which it was last let run a group, as in `Order`."""
 
     def begin_round(self) -> None:
         self._known.clear()
@@ -138,6 +140,7 @@ class Granting:
             if (name, node) in self._asked_release:
                 self._asked_release.discard((name, node))
                 self._outbox.tell(Kind.IP_REQUEST_RESP, f"{node} has released {name} for {target}", node, name)
+        self.cleared[target] = " ".join(f"{node}:{clause}" for node, clause in verdict.held)
         grant.let_run(name)
         return ()
 
@@ -156,4 +159,26 @@ class Granting:
         runs = self._view.members[node].state(group) not in (GroupState.UNKNOWN, GroupState.STOPPED)
         if runs and (group, node) not in self._asked_release:
             self._asked_release.add((group, node))
-            self._outbox.tell(Kind.IP_REQUEST, f"{node} is asked to release {group} for {target}", node, group)
+            text = f"{node} is asked to release {group} for {target}"
+            cause, why = self._why_leaves(self._groups[group], node, target)
+            self._outbox.tell(Kind.IP_REQUEST, text, node, group, target=target, cause=cause, why=why)
+
+    def _why_leaves(self, group: GroupSpec, node: str, target: str) -> tuple[str, str]:
+        """For people: a word, and a sentence."""
+        name, placing = group.name, self._allocation.placing
+        if node == target:
+            return "tied", f"it is started after {' and '.join(group.after)}, which must move"
+        if hindrance := placing.hindrance(group, node):
+            return "hindrance", hindrance
+        if self._draft.pinned(name) == target:
+            return "operator", f"an operator wants it on {target}"
+        if self._allocation.moving.get(name) == target:
+            return "rebalance", "an operator asked for a better balance"
+        candidates = placing.situation.candidates
+        here, there = (candidates[one].health_for(name) if one in candidates else 0 for one in (node, target))
+        if here < there:
+            return "health", f"the health of {node} was {here}, and that of {target} was {there}"
+        order = candidates_of(self._me.spec, group)
+        if group.auto_failback and target in order and order.index(target) < order.index(node):
+            return "failback", f"it prefers {target}, and {target} could run it again (auto_failback)"
+        return "placement", f"the coordinator placed it on {target}"

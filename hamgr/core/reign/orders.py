@@ -82,11 +82,12 @@ class Orders:
         self._number += 1
         member.ordered(self._number, grant)
         self._evidence.let_run(node, member, new)
-        return self._order(member)
+        return self._order(node, member)
 
-    def _order(self, member: MemberRecord) -> Order:
+    def _order(self, node: str, member: MemberRecord) -> Order:
         stamp = self._draft.published.stamp
-        return Order(stamp.epoch, stamp.view, member.number, tuple(sorted(member.run)), tuple(sorted(member.keep)))
+        run, keep = tuple(sorted(member.run)), tuple(sorted(member.keep))
+        return Order(stamp.epoch, stamp.view, member.number, run, keep, self._granting.cleared.get(node, ""))
 
     def to_repeat(self) -> dict[str, Order]:
         """Once a keepalive: the orders of the members whose reports don't show yet that they were carried out."""
@@ -98,7 +99,7 @@ class Orders:
                 member.check_order()
             unanswered = member.report is None or member.report.number < member.number
             if unanswered or any(member.state(group.name) not in SETTLED for group in self._me.spec.groups):
-                found[node] = self._order(member)
+                found[node] = self._order(node, member)
         return found
 
 

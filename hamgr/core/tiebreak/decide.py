@@ -20,7 +20,7 @@ from typing import TypeAlias
 
 from hamgr.core.cluster_state import ClusterState, Standing
 from hamgr.core.electorate import ARBITER, Electorates
-from hamgr.core.messages import MICROSECOND, REVISION, ArbiterAnswer, ArbiterReport
+from hamgr.core.messages import MICROSECOND, REVISION, ArbiterAnswer, ArbiterReport, LastHeard
 from hamgr.core.tiebreak.choice import Side, best, larger_unheard, side_of
 
 FORMER_LIVES = 1024
@@ -104,6 +104,8 @@ class _Peer:
     report: ArbiterReport
     heard: float
     connected: bool = True
+    hung_up: bool = False
+    """Its session broke too soon after its last report for any time-out."""
     claiming_since: float | None = None
     refused: _Refusal = NOT_REFUSED
     told: set[str] = field(default_factory=set)
@@ -178,7 +180,7 @@ class ClusterArbiter:
             peer = self._peers[node] = _Peer(incarnation, report, now)
             if node == self._book.voted_for and self._holder_life == 0:
                 self._holder_life = incarnation
-        peer.report, peer.heard, peer.connected = report, now, True
+        peer.report, peer.heard, peer.connected, peer.hung_up = report, now, True, False
         self._told.add(node)
         peer.offset = min(peer.offset, now - report.sent_us * MICROSECOND)
         notes = self._compare_nodes(node, report)
@@ -199,8 +201,8 @@ class ClusterArbiter:
 
     def lost(self, now: float, node: str) -> list[ArbiterEffect]:
         """Its session broke: that is no proof of death, so only the deadtime speaks; nothing can be sent to it."""
-        if node in self._peers:
-            self._peers[node].connected = False
+        if (peer := self._peers.get(node)) is not None:
+            peer.connected, peer.hung_up = False, now < peer.heard + peer.report.deadtime / 2
         return []
 
     def describe(self, now: float) -> tuple[NodeView, ...]:
@@ -491,7 +493,12 @@ class ClusterArbiter:
         if not (granted or learns):
             return self._answer_of(peer.report, peer.refused.text)
         why = self._why[1] if self._why[0] == book.vote_epoch else ""
-        return self._answer_of(peer.report, peer.refused.text, book.state, why)
+        heard = tuple(
+            LastHeard(node, max(0, round((peer.heard - other.heard) * 1000)), other.hung_up)
+            for node, other in self._peers.items()
+            if granted and node != name and node not in peer.report.alive
+        )
+        return replace(self._answer_of(peer.report, peer.refused.text, book.state, why), heard=heard)
 
 
 def _same_voters(one: ArbiterReport, other: ArbiterReport) -> bool:

@@ -21,7 +21,7 @@ from hamgr.core.local.outbox import Outbox
 from hamgr.core.local.own_groups import OwnGroups
 from hamgr.core.local.staged_configs import StagedConfigs
 from hamgr.core.local.this_node import ThisNode
-from hamgr.core.messages import ArbiterAnswer, ArbiterReport, microseconds
+from hamgr.core.messages import MICROSECOND, ArbiterAnswer, ArbiterReport, microseconds
 from hamgr.core.peers.membership import Membership
 from hamgr.core.votes.catchup import CatchUp
 from hamgr.core.votes.election import Claim, Election
@@ -64,6 +64,7 @@ class Arbitration:
         self.refused_epoch = 0
         self.granted = (0, "")
         """The epoch whose vote it gave us last, and why, in its own words ("" if it does not say)."""
+        self._granting: ArbiterAnswer | None = None
         self._seen: dict[str, int] = {}
         """By the arbiter's identity: the latest epoch whose vote it said to have given."""
         self._told_foreign = ""
@@ -100,6 +101,17 @@ class Arbitration:
     def why(self, epoch: int) -> str:
         """Why we got its vote of this epoch; "" if we did not, or it did not say."""
         return self.granted[1] if self.granted[0] == epoch else ""
+
+    def last_heard(self, now: float) -> dict[str, str]:
+        """For people: what it knew of the lost nodes when it gave us its vote, as the facts of an announcement."""
+        if (answer := self._granting) is None:
+            return {}
+        since_ms = round((now - answer.echo_us * MICROSECOND) * 1000)
+        facts = {
+            "arbiter_silent_ms": " ".join(f"{one.node}:{since_ms + one.before_ms}" for one in answer.heard),
+            "hung_up": " ".join(one.node for one in answer.heard if one.hung_up),
+        }
+        return {name: fact for name, fact in facts.items() if fact}
 
     def report(self, now: float) -> None:
         if not self._me.spec.arbiter:
@@ -185,7 +197,7 @@ class Arbitration:
         claim = self._election.claim
         if claim is not None and arbiter_voted(answer, self._me.name, claim.epoch):
             claim.arbiter_granted(answer.echo_us)
-            self.granted = (claim.epoch, answer.why)
+            self.granted, self._granting = (claim.epoch, answer.why), answer
             self._catchup.learns(answer.state)
         elif claim is not None and claim.arbiter_asked and answer.refused:
             self._refused(now, claim, answer)

@@ -313,5 +313,6 @@ class Voting:
         for confirmed in self._doubles.acknowledged:
             reign.view.acknowledged(confirmed)
         why = self._arbitration.why(epoch) if claim.arbiter else ""
-        self._outbox.tell(Kind.COORDINATOR, f"{text} ({why})" if why else text, name, epoch=str(epoch))
+        facts = self._arbitration.last_heard(now) if claim.arbiter else {}
+        self._outbox.tell(Kind.COORDINATOR, f"{text} ({why})" if why else text, name, epoch=str(epoch), **facts)
         self._leadership.lead(reign)
