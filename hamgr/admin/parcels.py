@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from typing import Protocol
 
@@ -35,6 +35,9 @@ REPEAT = 0.5
 Handler = Callable[[str, bytes], bytes]
 """Takes the sender and its data, and returns the answer at once. It may get a parcel twice, or raise DecodeError."""
 
+LateHandler = Callable[[str, bytes], Awaitable[bytes]]
+"""As `Handler`, for an answer that waits for a disk. After an OSError no answer is sent."""
+
 
 class PacedLinks(Links, Protocol):
     def byte_time(self, to: str) -> float: ...
@@ -48,10 +51,16 @@ class Parcels:
         self._links = links
         self._asked: OutgoingRequests[Parcel] = OutgoingRequests(links)
         self._handlers: dict[str, Handler] = {}
+        self._late_handlers: dict[str, LateHandler] = {}
+        self._answering: dict[tuple[str, str], asyncio.Task[None]] = {}
         self._free_at: dict[str, float] = {}
 
     def serve(self, topic: str, handler: Handler) -> None:
         self._handlers[topic] = handler
+
+    def serve_later(self, topic: str, handler: LateHandler) -> None:
+        """It works on one question of each peer at a time. Others are dropped meanwhile, and will be repeated."""
+        self._late_handlers[topic] = handler
 
     def is_slow(self, peer: str) -> bool:
         return self._links.byte_time(peer) > 0
@@ -62,11 +71,17 @@ class Parcels:
 
     def tell_all(self, topic: str, data: bytes) -> None:
         """Send it once. A peer whose slow link has had its share gets nothing."""
-        parcel = Parcel(topic, data)
         for peer, life in self.heard().items():
             if self._wait(peer) <= self._cost(peer, BURST):
-                self._count(peer, data)
-                self._links.send(peer, life, parcel)
+                self.tell(peer, life, topic, data)
+
+    def is_idle(self, peer: str) -> bool:
+        """No earlier parcel counts against the share of its link."""
+        return not self._wait(peer)
+
+    def tell(self, peer: str, life: int, topic: str, data: bytes) -> None:
+        self._count(peer, data)
+        self._links.send(peer, life, Parcel(topic, data))
 
     async def ask(self, peer: str, topic: str, data: bytes, attempts: int) -> bytes | None:
         """None if the peer is not heard or does not answer. Release 0.1.0 never answers."""
@@ -97,7 +112,17 @@ class Parcels:
                 )
                 if parcel.question:
                     self._links.send(packet.sender, packet.incarnation, answer)
+        elif parcel.topic in self._late_handlers and (packet.sender, parcel.topic) not in self._answering:
+            self._answering[packet.sender, parcel.topic] = asyncio.create_task(self._answer_later(packet, parcel))
         return True
+
+    async def _answer_later(self, packet: Packet, parcel: Parcel) -> None:
+        try:
+            with suppress(DecodeError, OSError):
+                data = await self._late_handlers[parcel.topic](packet.sender, parcel.data)
+                self._links.send(packet.sender, packet.incarnation, Parcel(parcel.topic, data, answers=parcel.question))
+        finally:
+            del self._answering[packet.sender, parcel.topic]
 
     def _cost(self, peer: str, size: int) -> float:
         return (size + FRAMING) * self._links.byte_time(peer) * SHARE

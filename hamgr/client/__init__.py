@@ -12,6 +12,7 @@ from hamgr.client.errors import (
     OutcomeUnknown,
     Refused,
 )
+from hamgr.client.journal import Journal
 from hamgr.client.logins import known_clusters
 from hamgr.client.values import Event, Explanation
 from hamgr.client.words import advice, first_line, is_well, waits
@@ -26,6 +27,7 @@ __all__ = [
     "Event",
     "Explanation",
     "GroupState",
+    "Journal",
     "LoginError",
     "NotAllowed",
     "NotAnswering",

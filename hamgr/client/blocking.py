@@ -80,6 +80,7 @@ class Client:
     keys = _blocking(AsyncClient.keys)
     describe = _blocking(AsyncClient.describe)
     events = _blocking(AsyncClient.events)
+    journal = _blocking(AsyncClient.journal)
     takeover = _blocking(AsyncClient.takeover)
     release = _blocking(AsyncClient.release)
     standby = _blocking(AsyncClient.standby)

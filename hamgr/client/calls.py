@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any, Self, TypeVar
 
@@ -13,6 +13,7 @@ import grpc
 from hamgr.client import logins
 from hamgr.client.connection import Connection, turned_away
 from hamgr.client.errors import ClientError, NotAnswering, OutcomeUnknown, Refused
+from hamgr.client.journal import Journal, Pages
 from hamgr.client.routes import NetworkRoute, Route, SocketRoute
 from hamgr.client.values import Event, Explanation, event_from_proto, group_from_proto, status_from_proto
 from hamgr.client.watching import AsyncWatch
@@ -91,6 +92,23 @@ class AsyncClient:
     async def events(self, past: int = 1000) -> list[Event]:
         """The newest events of the node that answers, oldest first."""
         return list(map(event_from_proto, await self.read_stream("Watch", pb.WatchRequest(past=past))))
+
+    async def journal(
+        self,
+        *,
+        since: float = 0,
+        until: float = 0,
+        group: str = "",
+        node: str = "",
+        kinds: Sequence[str] = (),
+        last: int = 0,
+    ) -> Journal:
+        """The past events of all nodes, oldest first. Times are seconds since 1970. last: only the newest so many."""
+        wanted = pb.EventsRequest(since=since, until=until, group=group, node=node, kinds=kinds, last=last)
+        pages, one_node = Pages(wanted), await self.pinned()
+        while (request := pages.next_request()) is not None:
+            pages.take(await one_node.read("GetEvents", request))
+        return pages.journal()
 
     def watch(self, past: int = 0, *, resume: bool = True) -> AsyncWatch:
         """The newest `past` events, and then all that come. Without `resume`, a broken connection raises."""

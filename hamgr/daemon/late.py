@@ -72,7 +72,7 @@ class Late:
         parcels = Parcels(links, lambda: {peer.name: peer.incarnation for peer in peers.values() if peer.heard})
         self.audit = Recorder(config, name, early.codec.incarnation, parcels)
         early.signal_recorder = self.audit.signalled
-        self.journal = Journal(host.events)
+        self.journal = Journal(config, name, early.codec.incarnation, host.events, parcels, links.wall_clocks)
         self.report = ReportHandler(config, name, parcels, early.codec)
 
         self.arbiter = _arbiter_session(config, early.codec, host, early.doubles)

@@ -56,6 +56,7 @@ def early_parts(early: Early) -> list[Part | None]:
 def late_parts(early: Early, late: Late) -> list[Part | None]:
     return [
         Part(late.audit.start, late.audit.close, Stage.OPERATORS),
+        Part(late.journal.start, late.journal.close, Stage.OPERATORS),
         Part(lambda: reload_on_hangup(late.keys.reload, early.record_signal)),
         Part(early.links.open_rest),
         Part(late.complete_host),

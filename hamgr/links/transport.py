@@ -170,6 +170,7 @@ class Transport:
         self.refusals.heard(packet.sender)
         if unsealed.clocks is not None:
             self.wall_clocks.heard(packet.sender, unsealed.clocks.wall_s, now_us / 1e6)
+            self.wall_clocks.measure(packet.sender, packet.incarnation, unsealed.clocks, now_us)
         self._deliver(link, packet)
         return None
 

@@ -31,6 +31,13 @@ def private_file(path: Path) -> None:
         path.chmod(0o600)
 
 
+def require_room(directory: Path, reserve: int) -> None:
+    """Raises OSError unless so many bytes are free there."""
+    disk = os.statvfs(directory)
+    if disk.f_blocks and disk.f_bfree * disk.f_frsize < reserve:
+        raise OSError(errno.ENOSPC, f"less than {reserve >> 20} MB are free")
+
+
 def close_to_others(directory: Path, own: Collection[str]) -> str:
     """Take everybody else's rights from a directory and from the files in it; "" or what was open.
 

@@ -34,14 +34,15 @@ DATABASE = "state.db"
 LOCK = "lock"
 CHANGEOVER = "changeover"
 AUDIT = "audit"
+EVENTS = "events"
 TRIAL = "trial"
 CHUNK = 65536
 """Bytes of a trial that are written at once."""
 SCHEMA_VERSION = 1
 
 OWN_NAMES = (
-    *(DATABASE, LOCK, CHANGEOVER, AUDIT),
-    *("disk-arbiter.lock", "explanations.db", "marks", "ocf", "resource-agents", "attributes"),
+    *(DATABASE, LOCK, CHANGEOVER, AUDIT, EVENTS),
+    *("disk-arbiter.lock", "explanations.db", "marks", "ocf", "resource-agents", "attributes", "replay", "drills"),
 )
 """What hamgr puts into a state directory."""
 

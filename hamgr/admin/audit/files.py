@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import json
 import os
 from collections.abc import Iterable, Iterator
@@ -10,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from hamgr.admin.audit.entries import END, new_id
-from hamgr.machine.files import private_directory, replace_file
+from hamgr.machine.files import private_directory, replace_file, require_room
 from hamgr.state.store import AUDIT
 from hamgr.v1 import admin_pb2 as pb
 
@@ -66,9 +65,7 @@ class AuditFiles:
         return sorted(self._directory.glob("*.note"))
 
     def _prepare(self) -> None:
-        disk = os.statvfs(self._directory.parent)
-        if disk.f_blocks and disk.f_bfree * disk.f_frsize < RESERVE:
-            raise OSError(errno.ENOSPC, f"less than {RESERVE >> 20} MB are free")
+        require_room(self._directory.parent, RESERVE)
         private_directory(self._directory)
 
 

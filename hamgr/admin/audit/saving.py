@@ -5,30 +5,22 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-import queue
-import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, TypeVar
 
 from hamgr.admin.audit.entries import KEPT, KEPT_DENIED, Entries
 from hamgr.admin.audit.files import AuditFiles
+from hamgr.admin.disk_thread import DiskThread
 from hamgr.v1 import admin_pb2 as pb
 
 log = logging.getLogger("hamgr")
-
-T = TypeVar("T")
 
 MOST_LINES = 2 * (KEPT + KEPT_DENIED)
 """A file with more lines is written anew, without the entries that were replaced or dropped."""
 
 BATCH = 50
 """Entries that are handled in one go, in well under a millisecond."""
-
-MOST_JOBS = 100
-"""Searches must not pile up behind a disk that hangs."""
 
 PAUSE = 0.05
 """Seconds between two writes."""
@@ -47,11 +39,10 @@ class Saving:
         self._lines = 0
         self._loaded = self._stale = self._unsynced = False
         self._wake = asyncio.Event()
-        self._jobs: queue.SimpleQueue[tuple[Callable[[], Any], Future[Any]] | None] = queue.SimpleQueue()
+        self._disk = DiskThread("hamgr-audit")
 
     def start(self) -> None:
-        # Not an executor's thread: on a disk that hangs, that would keep hamgrd from ending.
-        threading.Thread(target=self._work, name="hamgr-audit", daemon=True).start()
+        self._disk.start()
 
     def save(self, entry: pb.AuditEntry) -> None:
         if len(self._unsaved) < KEPT:
@@ -77,9 +68,9 @@ class Saving:
 
     async def take_notes(self) -> None:
         """A note stays until the record has it on disk. Raises OSError."""
-        if self._jobs.qsize() > MOST_JOBS:
+        if self._disk.is_swamped:
             raise TimeoutError
-        for entry in await self._beside(self._read_notes):
+        for entry in await self._disk.do(self._read_notes):
             self._noted(entry)
             await asyncio.sleep(0.002)  # each is sent, and a burst would push heartbeats out of a link's queue
 
@@ -88,19 +79,19 @@ class Saving:
         with suppress(TimeoutError):
             async with asyncio.timeout(patience):
                 await self._attempt()
-        self._jobs.put(None)
+        self._disk.end()
 
     async def _chores(self) -> None:
         with suppress(OSError):  # a disk that fails shows at the next write
-            notes = await self._beside(self._files.notes)
+            notes = await self._disk.do(self._files.notes)
             if notes:
                 await self.take_notes()
                 await self._attempt()
             if self._unsynced:
                 self._unsynced = False
-                await self._beside(self._files.sync)
+                await self._disk.do(self._files.sync)
             for note in () if self.problem else notes:
-                await self._beside(note.unlink)
+                await self._disk.do(note.unlink)
 
     def _read_notes(self) -> list[pb.AuditEntry]:
         return [entry for note in self._files.notes() for entry in self._files.read(note) if entry is not None]
@@ -121,7 +112,7 @@ class Saving:
 
     async def _load(self) -> None:
         lines, damaged = self._files.read(), 0
-        while batch := await self._beside(lambda: list(itertools.islice(lines, BATCH))):
+        while batch := await self._disk.do(lambda: list(itertools.islice(lines, BATCH))):
             self._lines += len(batch)
             for entry in batch:
                 if entry is None:
@@ -138,26 +129,13 @@ class Saving:
         if self._stale or self._lines + len(new) > MOST_LINES:
             packed = self._entries.packed()
             self._stale, self._lines = False, len(packed)
-            await self._beside(lambda: self._files.rewrite(_with_pauses(packed)))
+            await self._disk.do(lambda: self._files.rewrite(_with_pauses(packed)))
         elif new:
             self._unsynced = True
             self._lines += len(new)
-            await self._beside(lambda: self._files.append(_with_pauses(new.values())))
+            await self._disk.do(lambda: self._files.append(_with_pauses(new.values())))
         else:
-            await self._beside(lambda: None)  # `close` must wait for a write that is under way
-
-    async def _beside(self, job: Callable[[], T]) -> T:
-        done: Future[T] = Future()
-        done.set_running_or_notify_cancel()  # the job is done also if its waiter is cancelled
-        self._jobs.put((job, done))
-        return await asyncio.wrap_future(done)
-
-    def _work(self) -> None:
-        for job, done in iter(self._jobs.get, None):
-            try:
-                done.set_result(job())
-            except Exception as error:
-                done.set_exception(error)
+            await self._disk.do(lambda: None)  # `close` must wait for a write that is under way
 
 
 def _with_pauses(packed: Iterable[bytes]) -> Iterator[pb.AuditEntry]:
