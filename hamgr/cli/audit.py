@@ -4,23 +4,20 @@ from __future__ import annotations
 
 import argparse
 import json
-import re
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from datetime import datetime
 from typing import Any
 
-from hamgr.cli.invocation import DONE, WrongUsage, client_for
+from hamgr.cli.invocation import DONE, client_for
 from hamgr.cli.target import is_client_only
+from hamgr.cli.times import moment
 from hamgr.client import NotAnswering
 from hamgr.machine.words import local_time
 from hamgr.v1 import admin_pb2 as pb
 
 LAST = 50
 """Entries that people see unless they ask for more. Programs get all."""
-
-_UNITS = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86400}
 
 
 def audit(args: argparse.Namespace) -> int:
@@ -43,17 +40,6 @@ def audit(args: argparse.Namespace) -> int:
     if record.earlier:
         print(f"{record.earlier} earlier not shown; --all shows them")
     return DONE
-
-
-def moment(text: str, now: float) -> float:
-    """Seconds since 1970, for an age or a date. Never 0, which means no limit."""
-    if age := re.fullmatch(r"([0-9]{1,6}) ?(s|m|min|h|d)", text):
-        return max(1, now - int(age[1]) * _UNITS[age[2]])
-    try:
-        return max(1, datetime.fromisoformat(text).timestamp())
-    except (ValueError, OverflowError):
-        allowed = 'an age such as 30min, 2h or 7d, or a time such as 2026-03-01 or "2026-03-01 14:30"'
-        raise WrongUsage(f"found {text!r}, allowed {allowed}") from None
 
 
 def lines(entries: Sequence[pb.AuditEntry]) -> Iterator[str]:

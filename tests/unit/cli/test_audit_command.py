@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
-from hamgr.cli.audit import moment
 from hamgr.cli.invocation import WrongUsage
 from hamgr.cli.main import main
+from hamgr.cli.times import moment
 
 
 def test_a_time_is_an_age_or_a_date() -> None:
     assert moment("2h", 10_000) == 2800
     assert moment("1970-01-02 00:00Z", 0) == 86400
     with pytest.raises(WrongUsage, match="allowed an age"):
-        moment("yesterday", 0)
+        moment("last night", 0)
 
 
 def test_commands_without_hamgrd_are_recorded(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

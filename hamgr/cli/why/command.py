@@ -1,0 +1,158 @@
+"""`hamgr why`: the cause of an incident, its story, and what waits now."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+
+from hamgr.cli import times
+from hamgr.cli.invocation import DONE, WrongUsage
+from hamgr.cli.why.causes import ORDER, ORDER_TAKES, Subject, first_sentence
+from hamgr.cli.why.choosing import NEAR, Span, choose, concerning, distance
+from hamgr.cli.why.clocks import corrected, day_of, time_of, when
+from hamgr.cli.why.incident import Incident
+from hamgr.cli.why.sorting import incidents
+from hamgr.cli.why.source import Source, opened
+from hamgr.cli.why.story import Story, tell
+from hamgr.client import Event, Journal, Status, advice, first_line, waits
+from hamgr.machine.words import lasting, local_time
+from hamgr.v1 import admin_pb2 as pb
+
+DEPTHS = (4000, 40_000, 0)
+"""So many of the newest events are read, until they hold the incident; 0 for all."""
+
+OTHERS = 3
+"""Incidents before and after the chosen one that are named."""
+
+MOST_WAITS = 5
+
+
+def why(args: argparse.Namespace) -> int:
+    now = time.time()
+    with opened(args) as source:
+        subject, span = _question(" ".join(args.words).split(), source, now)
+        journal, candidates, chosen = _search(source, subject, span)
+        audit = source.audit() if chosen else []
+    if journal.problem:
+        print(f"hamgr why: warning: {journal.problem}", file=sys.stderr)
+    story, others = None, dict[str, list[str]](earlier=[], later=[])
+    if chosen is not None:
+        at = candidates.index(chosen)
+        named = {
+            "earlier": [one for one in candidates[:at] if not one.is_routine][-OTHERS:],
+            "later": [one for one in candidates[at + 1 :] if one.outages or not one.is_routine][:OTHERS],
+        }
+        orders = _orders(audit, [chosen, *named["earlier"], *named["later"]], journal.events)
+        events = sorted([*journal.events, *orders], key=lambda event: event.time)
+        over = max((one.ended for one in candidates[:at] if one.outages and one.ended < chosen.began), default=0.0)
+        story = tell(chosen, subject, events, now, over)
+        if span is not None and (away := distance(chosen, span)) > 1:
+            story.remarks.append(f"This is the nearest incident: it is {lasting(away)} away from that time.")
+        others = {key: [first_sentence(one, subject, events, now) for one in some] for key, some in named.items()}
+    nothing = "" if story else _nothing(subject, span, journal.events, now)
+    present = list(_present(source.status, subject)) if source.status else []
+    if args.json:
+        told = asdict(story) if story else asdict(Story(nothing, "", 0.0, [], {}, []))
+        print(json.dumps({"found": story is not None, **told, **others, "now": present, "problem": journal.problem}))
+        return DONE
+    sections = [_lines(story, now) if story else [nothing], story.remarks if story else []]
+    titled = (("Later", others["later"]), ("Earlier", others["earlier"][::-1]), ("Now", present))
+    sections += [[f"{title}:", *(f"  {line}" for line in lines)] for title, lines in titled if lines]
+    print("\n\n".join("\n".join(lines) for lines in sections if lines))
+    return DONE
+
+
+def _question(words: list[str], source: Source, now: float) -> tuple[Subject, Span | None]:
+    """A name, a time, or both in either order."""
+    words = [word for word in words if word.lower() != "at" or len(words) == 1]
+    subject = Subject()
+    for at in dict.fromkeys((0, len(words) - 1) if words else ()):
+        group = source.group(words[at])
+        if group or (node := source.node(words[at])):
+            subject = Subject(group=group) if group else Subject(node=node)
+            del words[at]
+            break
+    if not words:
+        return subject, None
+    typed = " ".join(words)
+    if (span := times.span(typed, now)) is not None:
+        return subject, span
+    if subject != Subject():
+        raise WrongUsage(f"found {typed!r} beside {''.join(subject)}, allowed {times.ALLOWED}")
+    raise source.unknown(typed, groups=True, nodes=True, otherwise=times.ALLOWED)
+
+
+def _search(source: Source, subject: Subject, span: Span | None) -> tuple[Journal, list[Incident], Incident | None]:
+    """The oldest incident among some events may have begun before them, so it does not end the search."""
+    for depth in DEPTHS:
+        journal = source.journal(pb.EventsRequest(group=subject.group, with_cluster=True, last=depth))
+        found = incidents(journal.events)
+        candidates = concerning(found, subject)
+        chosen = choose(candidates, subject, span)
+        if not journal.earlier:
+            break
+        whole = chosen is None or any(one.ended < chosen.began and one.outages for one in found)
+        if whole and (
+            journal.events[0].time < span[0] - NEAR if span else chosen and (subject.group or not chosen.is_routine)
+        ):
+            break
+    return journal, candidates, chosen
+
+
+def _orders(audit: Sequence[pb.AuditEntry], told: Sequence[Incident], events: Sequence[Event]) -> Iterator[Event]:
+    """The entries of the audit record around these incidents, as events."""
+    shifted = {event.reporter for event in events if "clock_ahead" in event.facts}
+    around = (
+        [one for one in events if any(abs(one.time - incident.began) < 86400 for incident in told)] if shifted else []
+    )
+    for entry in audit:
+        at = corrected(entry.time, entry.node, around) if entry.node in shifted else entry.time
+        if any(one.began - ORDER_TAKES <= at <= one.ended + 1 for one in told):
+            source = "" if entry.address == "local" else f" from {entry.address}"
+            result = "" if entry.result == "done" else f" ({entry.result})"
+            text = f"{entry.who}{source} ordered `{entry.what}`{result}"
+            facts = {"who": entry.who, "what": entry.what, "result": entry.result}
+            yield Event(0, at, 0.0, entry.node, ORDER, "", "", "", text, facts)
+
+
+def _nothing(subject: Subject, span: Span | None, events: Sequence[Event], now: float) -> str:
+    about = f" of {''.join(subject)}" if subject != Subject() else ""
+    if span is not None and span[0] > now:
+        return f"{local_time(span[0])} has not come yet."
+    around = (
+        f" around {local_time(span[0])}"
+        if span and span[1] - span[0] <= 60
+        else f" on {day_of(span[0])}"
+        if span
+        else ""
+    )
+    begins = f"The events that were read begin {when(events[0].time, now)}." if events else "No event is on record."
+    return f"No incident{about} is on record{around}. {begins}"
+
+
+def _lines(story: Story, now: float) -> list[str]:
+    lines, day = [story.cause, ""], day_of(now)
+    width = max((len(step.who) for step in story.steps), default=0)
+    for step in story.steps:
+        if day_of(step.time) != day:
+            day = day_of(step.time)
+            lines.append(f"  {day}")
+        lines.append(f"  {time_of(step.time)}  {step.who:{width}}  {step.text}")
+    return lines
+
+
+def _present(status: Status, subject: Subject) -> Iterator[str]:
+    """What waits now, and what the reader can do."""
+    yield first_line(status)
+    for group in status.groups:
+        if group.name == subject.group and group.owner:
+            yield f"{group.name} is {group.state.value} on {group.owner}"
+    for lines in (waits(status), advice(status)):
+        lines.sort(key=lambda line: subject.group not in line.replace(":", " ").split())
+        yield from lines[:MOST_WAITS]
+        if len(lines) > MOST_WAITS:
+            yield f"... and {len(lines) - MOST_WAITS} more: hamgr status"
