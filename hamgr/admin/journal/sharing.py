@@ -32,6 +32,9 @@ REPEAT = 15.0
 
 ATTEMPTS = 4
 
+FIRST_ROUNDS = 3
+"""A peer that has never answered is asked so many times without a pause: its hamgrd may still be loading."""
+
 SLOW_AGE, SLOW_LONGEST = 3600.0, 550
 """An event that is older than so many seconds, or longer than so many bytes, waits for a network link."""
 
@@ -49,12 +52,14 @@ class _Silent(Exception):
 
 @dataclass(slots=True)
 class _Progress:
-    """With one peer. changed: its count up to which we have all. fetched: the same for the numbers of each stream."""
+    """With one peer. changed: its count up to which we have all. fetched: the same for the numbers of each stream.
+    rounds: those that it has left unanswered."""
 
     due: float = 0.0
     changed: int = 0
     fetched: dict[Stream, int] = field(default_factory=dict)
-    answered: bool | None = None
+    answered: bool = False
+    rounds: int = 0
 
 
 class Sharing:
@@ -67,7 +72,7 @@ class Sharing:
 
     def silent(self) -> list[str]:
         """The peers that are heard, were asked, and never answered."""
-        return [peer for (peer, *_), progress in self._progress.items() if progress.answered is False]
+        return [peer for (peer, *_), one in self._progress.items() if not one.answered and one.rounds >= FIRST_ROUNDS]
 
     def tell(self, rows: Sequence[Row]) -> int:
         """Send the first of them. Returns how many went into the parcel."""
@@ -92,7 +97,9 @@ class Sharing:
                     try:
                         await self._fetch(peer, progress, SLOW_AGE if slow else float("inf"))
                     except _Silent:
-                        progress.answered = bool(progress.answered)
+                        progress.rounds += 1
+                        if not progress.answered and progress.rounds < FIRST_ROUNDS:
+                            continue
                     except (OSError, DecodeError):
                         pass  # `Keeping` tells of the disk, and the next round begins where this one did
                     progress.due = time.monotonic() + REPEAT

@@ -12,11 +12,11 @@ from pathlib import Path
 
 from hamgr import __version__
 from hamgr.cli import node_places
-from hamgr.cli.audit import moment
 from hamgr.cli.invocation import DONE, FAILED, WrongUsage
 from hamgr.cli.replay.limits import Endless, limited
 from hamgr.cli.replay.saving import save
 from hamgr.cli.replay.showing import Json, Tally, Text
+from hamgr.cli.times import moment
 from hamgr.machine.terminal import reader_is_gone
 from hamgr.machine.words import local_time
 from hamgr.replay.classes import CORE

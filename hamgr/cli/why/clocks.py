@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 from hamgr.client import Event
 from hamgr.machine.words import lasting, local_time
@@ -30,11 +30,9 @@ def ahead(event: Event) -> float:
     return float(event.facts.get("clock_ahead", 0))
 
 
-def corrected(at: float, node: str, events: Sequence[Event]) -> float:
-    """at: by the clock of this node. Its event that is nearest by that clock tells how wrong it was."""
-    told = (event for event in events if event.reporter == node)
-    nearest = min(told, key=lambda event: abs(event.time + ahead(event) - at), default=None)
-    return at - ahead(nearest) if nearest else at
+def aheads(events: Iterable[Event], at: float) -> dict[str, float]:
+    """How far each node's clock was ahead at that time, by its nearest event."""
+    return {event.reporter: ahead(event) for event in sorted(events, key=lambda event: -abs(event.time - at))}
 
 
 def clock_notes(events: Iterable[Event]) -> list[str]:

@@ -8,12 +8,13 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
+from typing import NamedTuple
 
 from hamgr.cli import times
 from hamgr.cli.invocation import DONE, WrongUsage
 from hamgr.cli.why.causes import ORDER, ORDER_TAKES, Subject, first_sentence
 from hamgr.cli.why.choosing import NEAR, Span, choose, concerning, distance
-from hamgr.cli.why.clocks import corrected, day_of, time_of, when
+from hamgr.cli.why.clocks import aheads, day_of, time_of, when
 from hamgr.cli.why.incident import Incident
 from hamgr.cli.why.sorting import incidents
 from hamgr.cli.why.source import Source, opened
@@ -28,7 +29,16 @@ DEPTHS = (4000, 40_000, 0)
 OTHERS = 3
 """Incidents before and after the chosen one that are named."""
 
+AFTERMATH = 86400.0
+"""Seconds after an incident in which its lost node has usually come back, and told its side."""
+
 MOST_WAITS = 5
+
+
+class _Found(NamedTuple):
+    journal: Journal
+    candidates: list[Incident]
+    chosen: Incident | None
 
 
 def why(args: argparse.Namespace) -> int:
@@ -53,7 +63,7 @@ def why(args: argparse.Namespace) -> int:
         if span is not None and (away := distance(chosen, span)) > 1:
             story.remarks.append(f"This is the nearest incident: it is {lasting(away)} away from that time.")
         others = {key: [first_sentence(one, subject, events, now) for one in some] for key, some in named.items()}
-    nothing = "" if story else _nothing(subject, span, journal.events, now)
+    nothing = "" if story else _nothing(subject, span, journal, now)
     present = list(_present(source.status, subject)) if source.status else []
     if args.json:
         told = asdict(story) if story else asdict(Story(nothing, "", 0.0, [], {}, []))
@@ -86,40 +96,50 @@ def _question(words: list[str], source: Source, now: float) -> tuple[Subject, Sp
     raise source.unknown(typed, groups=True, nodes=True, otherwise=times.ALLOWED)
 
 
-def _search(source: Source, subject: Subject, span: Span | None) -> tuple[Journal, list[Incident], Incident | None]:
-    """The oldest incident among some events may have begun before them, so it does not end the search."""
+def _search(source: Source, subject: Subject, span: Span | None) -> _Found:
+    """For a time long ago, the weeks since then are read only if an outage reaches into them."""
+    if span is not None and (until := span[1] + AFTERMATH) < time.time():
+        found = _search_back(source, subject, span, max(1.0, until))
+        if found.chosen is None or all(outage.end for outage in found.chosen.outages.values()):
+            return found
+    return _search_back(source, subject, span, 0)
+
+
+def _search_back(source: Source, subject: Subject, span: Span | None, until: float) -> _Found:
     for depth in DEPTHS:
-        journal = source.journal(pb.EventsRequest(group=subject.group, with_cluster=True, last=depth))
-        found = incidents(journal.events)
-        candidates = concerning(found, subject)
+        journal = source.journal(pb.EventsRequest(group=subject.group, with_cluster=True, until=until, last=depth))
+        every = incidents(journal.events)
+        candidates = concerning(every, subject)
         chosen = choose(candidates, subject, span)
         if not journal.earlier:
             break
-        whole = chosen is None or any(one.ended < chosen.began and one.outages for one in found)
-        if whole and (
-            journal.events[0].time < span[0] - NEAR if span else chosen and (subject.group or not chosen.is_routine)
-        ):
+        # The oldest outage among these events may have begun before them.
+        whole = chosen is None or any(one.ended < chosen.began and one.outages for one in every)
+        if span is not None:
+            far_enough = journal.events[0].time < span[0] - NEAR
+        else:
+            far_enough = chosen is not None and (not chosen.is_routine or bool(subject.group and chosen.outages))
+        if whole and far_enough:
             break
-    return journal, candidates, chosen
+    return _Found(journal, candidates, chosen)
 
 
 def _orders(audit: Sequence[pb.AuditEntry], told: Sequence[Incident], events: Sequence[Event]) -> Iterator[Event]:
     """The entries of the audit record around these incidents, as events."""
-    shifted = {event.reporter for event in events if "clock_ahead" in event.facts}
-    around = (
-        [one for one in events if any(abs(one.time - incident.began) < 86400 for incident in told)] if shifted else []
-    )
+    clocks = [(incident, aheads(events, incident.began)) for incident in told]
     for entry in audit:
-        at = corrected(entry.time, entry.node, around) if entry.node in shifted else entry.time
-        if any(one.began - ORDER_TAKES <= at <= one.ended + 1 for one in told):
-            source = "" if entry.address == "local" else f" from {entry.address}"
-            result = "" if entry.result == "done" else f" ({entry.result})"
-            text = f"{entry.who}{source} ordered `{entry.what}`{result}"
-            facts = {"who": entry.who, "what": entry.what, "result": entry.result}
-            yield Event(0, at, 0.0, entry.node, ORDER, "", "", "", text, facts)
+        for incident, ahead in clocks:
+            at = entry.time - ahead.get(entry.node, 0.0)
+            if incident.began - ORDER_TAKES <= at <= incident.ended + 1:
+                source = "" if entry.address == "local" else f" from {entry.address}"
+                result = "" if entry.result == "done" else f" ({entry.result})"
+                text = f"{entry.who}{source} ordered `{entry.what}`{result}"
+                facts = {"who": entry.who, "what": entry.what, "result": entry.result}
+                yield Event(0, at, 0.0, entry.node, ORDER, "", "", "", text, facts)
+                break
 
 
-def _nothing(subject: Subject, span: Span | None, events: Sequence[Event], now: float) -> str:
+def _nothing(subject: Subject, span: Span | None, journal: Journal, now: float) -> str:
     about = f" of {''.join(subject)}" if subject != Subject() else ""
     if span is not None and span[0] > now:
         return f"{local_time(span[0])} has not come yet."
@@ -130,8 +150,10 @@ def _nothing(subject: Subject, span: Span | None, events: Sequence[Event], now: 
         if span
         else ""
     )
-    begins = f"The events that were read begin {when(events[0].time, now)}." if events else "No event is on record."
-    return f"No incident{about} is on record{around}. {begins}"
+    begins = (
+        f" The record begins {when(journal.events[0].time, now)}." if journal.events and not journal.earlier else ""
+    )
+    return f"No incident{about} is on record{around}.{begins}"
 
 
 def _lines(story: Story, now: float) -> list[str]:
