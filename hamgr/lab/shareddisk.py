@@ -32,10 +32,10 @@ from hamgr.lab.plan import Layout, Options
 _LOOP_CTL_GET_FREE = 0x4C82
 _LOOP_CONFIGURE = 0x4C0A
 _LOOP_CLR_FD = 0x4C01
-_LOOP_SET_STATUS64 = 0x4C04
+_LOOP_SET_STATUS64, _LOOP_GET_STATUS64 = 0x4C04, 0x4C05
 _LO_FLAGS_AUTOCLEAR = 4
-_LOOP_STATUS = struct.Struct("=32x Q 12x I 176x")
-"""Of struct loop_info64 only the size limit and the flags."""
+_LOOP_INFO_BYTES, _SIZE_LIMIT_AT, _SIZE_LIMIT = 232, 32, struct.Struct("=Q")
+"""Of struct loop_info64."""
 _LOOP_CONFIG = struct.Struct("=II 52x I 64s 112x 64x")
 """struct loop_config: fd, block size, then of struct loop_info64 only the flags and the file's name."""
 
@@ -104,9 +104,10 @@ def _attach(image: Path, flags: int) -> tuple[str, int]:
 
 
 def cut_path(descriptor: int, cut: bool) -> None:
-    """Let each read and write of a held device fail, as when its cable is pulled; or let them work again."""
-    # A device of one byte has no sector; 0 is the whole file.
-    fcntl.ioctl(descriptor, _LOOP_SET_STATUS64, _LOOP_STATUS.pack(int(cut), _LO_FLAGS_AUTOCLEAR))
+    """Take all sectors from an open device, as an array can; or give them back."""
+    status = bytearray(fcntl.ioctl(descriptor, _LOOP_GET_STATUS64, bytes(_LOOP_INFO_BYTES)))
+    _SIZE_LIMIT.pack_into(status, _SIZE_LIMIT_AT, int(cut))  # one byte is no sector, and 0 is the whole file
+    fcntl.ioctl(descriptor, _LOOP_SET_STATUS64, bytes(status))
 
 
 def detach(device: str) -> None:

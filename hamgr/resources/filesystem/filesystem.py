@@ -159,6 +159,8 @@ class Filesystem:
             finished = await run(command)
             if finished.code != 0:
                 return f"{self._device.named} can't be read: {' '.join(command)} {finished}"
+            if command[0] == "dd" and finished.output.startswith("0+0 records in"):
+                return f"{self._device.named} can't be read: its size is 0, as after its array has taken it away"
         return ""
 
     # -- stop -----------------------------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ import pytest
 from loop_disks import Disk, is_mounted, needs_disk, run
 
 from hamgr.guard import ending
+from hamgr.lab.shareddisk import cut_path
 from hamgr.machine.disks import Device
 from hamgr.machine.mounts import below, mounted, parse, top
 from hamgr.machine.processes import users_of
@@ -67,6 +68,19 @@ async def test_a_probe_reads_the_device_itself(disk: Disk) -> None:
     await fs.start()
     assert await fs.status() is RUNNING
     await fs.stop()
+
+
+@needs_disk
+async def test_a_probe_fails_on_a_disk_that_has_lost_its_size(disk: Disk) -> None:
+    fs = disk.resource(probe=True)
+    await fs.start()
+    assert await fs.status() is RUNNING  # the directory is in the cache from now on
+    with open(disk.device, "rb") as device:
+        cut_path(device.fileno(), True)
+        status = await fs.status()
+        cut_path(device.fileno(), False)
+    await fs.stop()
+    assert status is FAILED
 
 
 @needs_disk
