@@ -31,6 +31,8 @@ from hamgr.lab.plan import (
 FIRST_BOOT = "new"
 """A file on a machine's disk that says: it never ran, the cluster is new."""
 
+_SYSTEMD = Path("/run/systemd")
+
 
 def daemon_command(layout: Layout, options: Options, name: str) -> list[str] | None:
     """What the machine runs as its daemon; None for a machine without one."""
@@ -72,6 +74,9 @@ class Machine:
     def boot(self) -> None:
         socket.sethostname(self._name)
         run_tool(["mount", "--bind", str(self._layout.disk(self._name)), str(self._layout.here)])
+        if _SYSTEMD.is_dir():
+            # A starting hamgrd removes the drop-ins that it has not written. These would be the real hamgrd's.
+            run_tool(["mount", "-t", "tmpfs", "tmpfs", str(_SYSTEMD)])
         if self._layout.hosts.exists():
             run_tool(["mount", "--bind", str(self._layout.hosts), "/etc/hosts"])
         if self._name in self._options.node_names:
