@@ -12,6 +12,7 @@ from hamgr.core.cluster import ClusterSpec, GroupState
 from hamgr.core.status import FenceStatus, Status
 from hamgr.faults.damage import Damage
 from hamgr.faults.outcome import Outcome
+from hamgr.faults.services import KERNEL_KINDS, noticed_after
 from hamgr.faults.topology import Topology
 
 SHORTEST_CALM = 0.5
@@ -46,7 +47,8 @@ def patience_for(topology: Topology, damage: Damage, foretold: Outcome) -> Patie
 
     hit = {*damage.services_died, *(group for group, _ in damage.services_broken)}
     hit |= topology.on_shared_disk if damage.disks_lost else set()
-    checks = [one.monitor_interval for group in config.groups if group.name in hit for one in group.resources]
+    resources = [one for group in config.groups if group.name in hit for one in group.resources]
+    checks = [noticed_after(one) for one in resources if one.kind not in KERNEL_KINDS]
     delays = [*checks, *(group.takeover_delay for group in spec.groups), spec.last_man_standing or 0.0]
     if_down = max([least + max(delays), *(MARGIN * (one.outage or 0.0) + calm for one in foretold.groups)])
 

@@ -31,8 +31,8 @@ _KEPT_CAPABILITIES = frozenset({0, 1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 13, 15, 1
 memory, kernel modules, device files, raw I/O, the clock, rebooting, and all that a later kernel adds."""
 _MOST_CAPABILITIES = 64
 
-_PROGRAMS = ("/usr", "/usr/local", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc")
-_DATA = ("/opt", "/srv", "/var", "/var/lib", "/var/log", "/var/www")
+_PROGRAMS = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/etc")
+_DATA = ("/usr/local", "/opt", "/srv", "/var", "/var/lib", "/var/log", "/var/www")
 """What real services see beside the programs."""
 _DEVICES = ("null", "zero", "full", "random", "urandom")
 _BUILDING_SITE = Path("/sys")
@@ -49,7 +49,7 @@ def seal(with_data: bool, moving: Collection[str], devices: Iterable[str]) -> li
     if os.getpid() != 1:
         raise LabError("only the first process of a new world may change its root directory")
     _step_back()
-    hidden = [Path(one) for one in moving if one not in ("/", *_PROGRAMS) and os.path.ismount(one)]
+    hidden = [one for one in _DATA if with_data and one in moving and os.path.ismount(one)]
     data = [one for one in _DATA if with_data and not any(map(Path(one).is_relative_to, hidden))]
     shown = _outermost([*_PROGRAMS, *data, *_python()])
     root = _new_root()

@@ -164,7 +164,9 @@ class Services:
         marked, here = descendants.started(), _namespace(self._first_process(node))
         around = Surroundings(group=stand_in.group, state_dir=places.HERE / places.STATE)
         numbers = [str(Descendants(StartMark(around, name).path).number) for name in stand_in.watched]
-        return [[pid for pid in marked.get(number, ()) if _namespace(pid) == here] for number in numbers]
+        found = [[pid for pid in marked.get(number, ()) if _namespace(pid) == here] for number in numbers]
+        # hamgrd has the mark itself while it starts the stand-in, and so all its children seem to.
+        return found if stand_in.polled else [[pid for pid in found[0] if _is_stand_in(pid, stand_in)]]
 
     def _end(self, node: str, stand_in: StandIn) -> None:
         self._unwatch(self._begun.pop((node, stand_in), _Begun()))
@@ -178,6 +180,13 @@ class Services:
         living.remove(pidfd)
         self._loop.remove_reader(pidfd)
         os.close(pidfd)
+
+
+def _is_stand_in(pid: int, stand_in: StandIn) -> bool:
+    try:
+        return f"\0run\0{stand_in.number}\0".encode() in Path(f"/proc/{pid}/cmdline").read_bytes()
+    except OSError:
+        return False
 
 
 def _namespace(pid: int) -> str:

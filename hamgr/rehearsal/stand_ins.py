@@ -37,7 +37,7 @@ case $action in
   start) [ -e "$number" ] || start ;;
   stop) [ ! -e "$number.begun" ] || stop ;;
   check) [ -e "$number" ] || exit 3; say checked ;;
-  look) shift; for number; do [ -e "$number" ] && [ ! -e "$number.lost" ] || fail "the service does not answer"; done ;;
+  look) shift; for number; do [ -e "$number" ] || fail "the service does not answer"; done ;;
   run) trap 'stop; exit' TERM; start; read -r _ <>{places.SILENCE} ;;
 esac
 """

@@ -20,13 +20,13 @@ from hamgr.faults.outcome import Times
 from hamgr.faults.topology import Topology, topology_of
 from hamgr.machine.words import first_few
 from hamgr.rehearsal.errors import CannotRehearse, RehearsalFailed
-from hamgr.rehearsal.plan import plan_of
+from hamgr.rehearsal.plan import Plan, plan_of
 from hamgr.rehearsal.rehearsal import Rehearsal
 from hamgr.rehearsal.verdict import Result
 from hamgr.what_if.pool import SimulationError
 from hamgr.what_if.times import completed
 
-_LAST_LINES = 8
+_LAST_LINES = 15
 
 
 def rehearse(args: argparse.Namespace) -> int:
@@ -42,7 +42,7 @@ def rehearse(args: argparse.Namespace) -> int:
     except SimulationError as error:
         print(f"hamgr rehearse: {error}", file=sys.stderr)
         return FAILED
-    notes = (*subject.notes, *_assumed(subject.times, times, [name for name, one in plan.casts.items() if one.dies]))
+    notes = (*subject.notes, *_assumed(subject.times, plan))
     report = Report(plan, str(subject.config.path), choice.words, choice.seed, notes, args.accept_foretold)
     if args.dry_run:
         return _show(report, choice, args.json)
@@ -58,13 +58,12 @@ def rehearse(args: argparse.Namespace) -> int:
     return DONE if report.passed else FAILED
 
 
-def _assumed(known: Times, times: Times, services: list[str]) -> list[str]:
-    guessed = [f"start of {name}" for name in services if name not in known.start]
-    guessed += [f"stop of {name}" for name in services if name not in known.stop]
-    guessed += [name for name in times.fence if name not in known.fence]
-    if not guessed:
-        return []
-    return [f"assumed times: {first_few(guessed, 4)} (see --start-time, --stop-time and --fence-time)"]
+def _assumed(known: Times, plan: Plan) -> list[str]:
+    groups = [name for name, cast in plan.casts.items() if cast.dies and not cast.real]
+    guessed = [name for name in groups if name not in known.start or name not in known.stop]
+    guessed += [device.name for device in plan.devices if device.name not in known.fence]
+    options = "--start-time, --stop-time and --fence-time"
+    return [f"the times of {first_few(guessed, 4)} are assumed; {options} set them"] if guessed else []
 
 
 def _show(report: Report, choice: Choice, as_json: bool) -> int:

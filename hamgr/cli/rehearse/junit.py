@@ -5,7 +5,7 @@ from __future__ import annotations
 from xml.etree import ElementTree
 
 from hamgr.cli.fences.junit import NO_XML
-from hamgr.cli.rehearse.report import MEANINGS, Report, details, head
+from hamgr.cli.rehearse.report import MEANINGS, Report, details
 from hamgr.faults.catalogue import in_words
 from hamgr.rehearsal.verdict import Verdict
 
@@ -28,7 +28,6 @@ def junit_xml(report: Report) -> str:
     if report.ended_early:
         case = ElementTree.SubElement(suite, "testcase", classname=cluster, name="the rehearsal runs to its end")
         ElementTree.SubElement(case, "error", message=report.ended_early)
-    ElementTree.SubElement(suite, "system-out").text = head(report)
     tags = {"tests": "testcase", "failures": "failure", "errors": "error"}
     counts = {name: str(len(suite.findall(f".//{tag}"))) for name, tag in tags.items()}
     counts["time"] = f"{sum(result.trial.seconds for result in report.results):.3f}"
