@@ -21,9 +21,6 @@ from hamgr.what_if.present import Present
 
 MOST_WORKERS = 8
 
-NICE = 10
-"""On a node, the services come first."""
-
 
 class SimulationError(Exception):
     """A fault of hamgr, or a machine without room for another process."""
@@ -40,9 +37,6 @@ class Setting:
     topology: Topology
     times: Times
     present: Present
-
-
-Job = tuple[Setting, Damage]
 
 
 @dataclass(slots=True)
@@ -70,8 +64,8 @@ class Pool:
             worker.process.wait()
             connection.close()
 
-    def run(self, jobs: Sequence[Job]) -> list[Run]:
-        """In their order. Jobs of one setting should stand together. Raises SimulationError or OutOfTime."""
+    def run(self, setting: Setting, jobs: Sequence[Damage]) -> list[Run]:
+        """In their order. Raises SimulationError or OutOfTime."""
         found: dict[int, Run] = {}
         waiting, asked = deque(enumerate(jobs)), self.done + len(jobs)
         try:
@@ -80,7 +74,7 @@ class Pool:
             idle = list(self._workers)
             while len(found) < len(jobs):
                 while idle and waiting:
-                    self._give(idle.pop(), *waiting.popleft())
+                    self._give(idle.pop(), setting, *waiting.popleft())
                 for connection in self._ready():
                     if isinstance(answer := connection.recv(), str):
                         raise SimulationError(answer)
@@ -104,10 +98,9 @@ class Pool:
                 command, stdin=nothing, stdout=nothing, pass_fds=[theirs.fileno()], env=environment, process_group=0
             )
         self._workers[ours] = _Worker(process)
-        os.setpriority(os.PRIO_PROCESS, process.pid, max(NICE, os.getpriority(os.PRIO_PROCESS, 0)))
 
-    def _give(self, connection: Connection, number: int, job: Job) -> None:
-        worker, (setting, damage) = self._workers[connection], job
+    def _give(self, connection: Connection, setting: Setting, number: int, damage: Damage) -> None:
+        worker = self._workers[connection]
         if worker.setting is not setting:
             connection.send((setting.topology, setting.times, setting.present))
         worker.setting, worker.job = setting, number

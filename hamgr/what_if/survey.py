@@ -10,12 +10,16 @@ from hamgr.faults.catalogue import Fault, single_faults
 from hamgr.faults.damage import Damage, damage_of
 from hamgr.faults.outcome import Outcome, Times
 from hamgr.faults.topology import Topology
-from hamgr.what_if.model.hardware import hidden_parts, without
+from hamgr.what_if.harm import Verdict
+from hamgr.what_if.model.hardware import hidden_parts, spare_cables, without
 from hamgr.what_if.pool import Pool, Setting
 from hamgr.what_if.prediction import Run
 from hamgr.what_if.present import ALL_WELL, Present
 
 Faults = tuple[Fault, ...]
+
+MOST_PAIRED, MOST_PAIRED_NODES = 130, 8
+"""With more single faults or nodes than these, the pairs would take many minutes."""
 
 
 def singles(topology: Topology) -> list[Faults]:
@@ -23,32 +27,57 @@ def singles(topology: Topology) -> list[Faults]:
 
 
 def pairs(topology: Topology) -> list[Faults]:
-    return list(itertools.combinations(single_faults(topology), 2))
+    """None if there are too many."""
+    faults = single_faults(topology)
+    too_many = len(faults) > MOST_PAIRED or len(topology.config.spec.nodes) > MOST_PAIRED_NODES
+    return [] if too_many else list(itertools.combinations(faults, 2))
 
 
-def runs_of(pool: Pool, setting: Setting, asked: Iterable[Faults]) -> dict[Faults, Run]:
-    """Equal damage runs once. Damage first runs without its hidden parts, and again only with those that it needed."""
-    damages = {faults: damage_of(setting.topology, faults) for faults in asked}
-    left_out = {damage: hidden_parts(setting.topology, damage) for damage in damages.values()}
-    made: dict[Damage, Run] = {}
-    found: dict[Damage, Run] = {}
-    while left_out:
-        tried = {damage: without(damage, parts) for damage, parts in left_out.items()}
-        new = [damage for damage in dict.fromkeys(tried.values()) if damage not in made]
-        made |= zip(new, pool.run([(setting, damage) for damage in new]), strict=True)
-        for damage, less in tried.items():
-            if needed := left_out[damage] & made[less].used:
-                left_out[damage] -= needed
-            else:
-                found[damage] = made[less]
-                del left_out[damage]
-    return {faults: found[damage] for faults, damage in damages.items()}
+class Runs:
+    """Of one setting. Equal damage runs once, and spare cables do not count. Damage first runs without its hidden
+    parts, and then only with those that the run has needed."""
+
+    def __init__(self, pool: Pool, setting: Setting) -> None:
+        self._pool = pool
+        self.setting = setting
+        self._made: dict[Damage, Run] = {}
+
+    def of(self, asked: Iterable[Faults]) -> dict[Faults, Run]:
+        """Raises SimulationError or OutOfTime."""
+        topology, made = self.setting.topology, self._made
+        damages = {faults: self._damage(faults) for faults in asked}
+        left_out = {damage: hidden_parts(topology, damage) for damage in damages.values()}
+        found: dict[Damage, Run] = {}
+        while left_out:
+            tried = {damage: without(damage, parts) for damage, parts in left_out.items()}
+            new = [damage for damage in dict.fromkeys(tried.values()) if damage not in made]
+            made.update(zip(new, self._pool.run(self.setting, new), strict=True))
+            for damage, less in tried.items():
+                if needed := left_out[damage] & made[less].used:
+                    left_out[damage] -= needed
+                else:
+                    found[damage] = made[less]
+                    del left_out[damage]
+        return {faults: found[damage] for faults, damage in damages.items()}
+
+    def _damage(self, faults: Faults) -> Damage:
+        topology = self.setting.topology
+        damage = damage_of(topology, faults)
+        return without(damage, spare_cables(topology, self.setting.present, damage))
+
+    def in_full(self, faults: Faults) -> Verdict:
+        """With all of its damage, so that the story tells of all."""
+        (run,) = self._pool.run(self.setting, [damage_of(self.setting.topology, faults)])
+        return Verdict(self.setting, faults, run)
+
+    def verdicts(self, asked: Iterable[Faults]) -> dict[Faults, Verdict]:
+        return {faults: Verdict(self.setting, faults, run) for faults, run in self.of(asked).items()}
 
 
 def survey(topology: Topology, times: Times, present: Present = ALL_WELL) -> list[Outcome]:
     """The worst first. Raises SimulationError."""
     with Pool() as pool:
-        runs = runs_of(pool, Setting(topology, times, present), [*singles(topology), *pairs(topology)])
+        runs = Runs(pool, Setting(topology, times, present)).of([*singles(topology), *pairs(topology)])
     return sorted((run.outcome(faults) for faults, run in runs.items()), key=_badness, reverse=True)
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import dataclasses
 import math
+import operator
 from collections.abc import Iterator
 
 from hamgr.core.effects import AskArbiter, Fence, Reply, Send
 from hamgr.core.events import OperatorAsked, PacketReceived, Verb
-from hamgr.core.messages import Body, Heartbeat, Packet
+from hamgr.core.messages import Heartbeat, Packet
 from hamgr.faults.damage import Damage
 from hamgr.faults.outcome import Times
 from hamgr.faults.topology import Topology
@@ -21,14 +23,24 @@ from hamgr.what_if.model.pace import CATCHING_UP
 from hamgr.what_if.model.server import FOREVER, Server
 from hamgr.what_if.model.surroundings import LATENCY, Surroundings
 
-MOST_BEATS = 2000
+MOST_BEATS = 1000
 """Heartbeats that a run really exchanges before it is given up: a cluster may never come to rest."""
+
+LOST_ELECTIONS = 2
+"""When each node could have lost so many in a row, and nothing else has happened, they all will be lost."""
+
+_GIST = operator.attrgetter(*(one.name for one in dataclasses.fields(Heartbeat) if one.name not in ("sent_us", "echoes")))
 
 GUARD: deadlines.Renewable = ("guard",)
 
 
 class Cluster:
-    """All daemons beat at the whole multiples of the keepalive. The run looks at them halfway between two."""
+    """All daemons beat at the whole multiples of the keepalive. The run looks at them halfway between two.
+
+    takes_shortcuts: if not, every heartbeat is sent and judged. That is the measure for the shortcuts.
+    """
+
+    takes_shortcuts = True
 
     def __init__(self, topology: Topology, times: Times) -> None:
         self.around = around = Surroundings(topology, times)
@@ -52,10 +64,11 @@ class Cluster:
         hardware = self.around.hardware
         match effect:
             case Send(to, to_incarnation, body, number) if not process.muted:
-                self._note_news(machine.name, to, body)
+                is_news = self._is_news(machine.name, effect)
+                self.engine.stirred |= is_news
                 if self.servers[to].process is not None and (links := hardware.links_between(machine.name, to)):
                     packet = Packet(machine.name, process.incarnation, to, to_incarnation, body, number)
-                    self.engine.after(LATENCY, self._arrives, links, packet)
+                    self.engine.after(LATENCY, self._arrives, links, packet, is_news or not self.takes_shortcuts)
             # After a leap the arbiter first hears those who claim nothing. Else it would take them for dead.
             case AskArbiter(report) if not process.muted and not (report.claim and self.engine.now < self._claims_from):
                 if isinstance(self.arbiter, DiskArbitration):
@@ -67,17 +80,22 @@ class Cluster:
             case Reply(_request, False, text):
                 self.around.record.tell("refused", f"the command is refused: {text}", machine.name)
 
-    def _note_news(self, sender: str, to: str, body: Body) -> None:
-        news: object = body
-        if isinstance(body, Heartbeat):
-            news = (body.epoch, body.coordinator, body.stored, body.settled, body.hears, body.mesh, body.reset_ms)
-        if self._said.get(key := (sender, to, type(body))) != news:
-            self._said[key] = news
-            self.engine.stirred = True
+    def _is_news(self, sender: str, send: Send) -> bool:
+        """It says something else than the last message of its kind."""
+        body, key = send.body, (sender, send.to, type(send.body))
+        gist = (_GIST(body), send.to_incarnation) if isinstance(body, Heartbeat) else body
+        before, self._said[key] = self._said.get(key), gist
+        return before != gist
 
-    def _arrives(self, links: tuple[str, ...], packet: Packet) -> None:
-        daemon = self.servers[packet.to].speaker
-        if daemon is not None and packet.to_incarnation in (0, daemon.incarnation):
+    def _arrives(self, links: tuple[str, ...], packet: Packet, is_news: bool) -> None:
+        daemon, body = self.servers[packet.to].speaker, packet.body
+        if daemon is None or packet.to_incarnation not in (0, daemon.incarnation):
+            return
+        if (
+            is_news
+            or not isinstance(body, Heartbeat)
+            or not daemon.node.hears_again(daemon.local_now(), links, packet.sender, packet.incarnation, body)
+        ):
             for link in links:
                 daemon.post(PacketReceived(link, packet))
 
@@ -123,19 +141,24 @@ class Cluster:
 
     # -- time ---------------------------------------------------------------------------------------------------
 
-    def settle(self) -> bool:
+    def settle(self, most_beats: int = MOST_BEATS) -> bool:
         """Run until nothing more can change. False if that does not come."""
-        for _ in range(MOST_BEATS):
+        for _ in range(most_beats):
             self.beat()
             renewed = self._renewed()
-            if self.engine.stirred:
-                self.engine.stirred = False
+            stirred, self.engine.stirred = self.engine.stirred, False
+            if stirred and not self._elects_in_vain:
                 continue
             ahead = [(time, awaited) for time, awaited in self._ahead(renewed) if self._is_ahead(time)]
             if not any(awaited for _, awaited in ahead):
                 return True
-            self._leap(min(ahead)[0], renewed)
+            if self.takes_shortcuts:
+                self._leap(min(ahead)[0], renewed)
         return False
+
+    @property
+    def _elects_in_vain(self) -> bool:
+        return self.around.record.elections > LOST_ELECTIONS * len(self.servers)
 
     def beat(self) -> None:
         """Run over the next heartbeat."""
@@ -171,20 +194,23 @@ class Cluster:
         for name, server in self.servers.items():
             yield from ((time, True) for key, time in self._renewable[name].items() if (name, key) not in renewed)
             yield server.boots_at, some_down
-            yield server.silent_since + self.spec.timing.deadtime, True  # for the arbiter
+            yield server.silent_since + self.spec.timing.deadtime, self.arbiter is not None
             if (daemon := server.speaker) is None:
                 continue
             true = server.clock.true
             yield from ((true(time), True) for time in deadlines.fixed(daemon.node))
+            if not self._elects_in_vain:
+                yield from ((true(time), True) for time in deadlines.elections(daemon.node))
             for victim, time in deadlines.fencings(daemon.node):
-                yield true(time), not self.fencing.is_futile(daemon, victim)
+                if not self.fencing.is_futile(daemon, victim):
+                    yield true(time), True
             for group, time in deadlines.retries(daemon.node):
                 yield true(time), not record.serves(group) and server.groups[group].can_start()
 
     def _leap(self, deadline: float, renewed: set[tuple[str, deadlines.Renewable]]) -> None:
         keepalive = self.spec.timing.keepalive
         # What happens at the deadline must meet nodes that have judged one heartbeat since.
-        beats = math.floor((deadline - self.engine.now) / keepalive + 0.45) - CATCHING_UP - 1
+        beats = math.floor((deadline - LATENCY / 2 - self.engine.now) / keepalive + 0.5) - CATCHING_UP - 1
         if beats < 0:
             return
         seconds = beats * keepalive
@@ -198,4 +224,3 @@ class Cluster:
                 if (name, deadlines.LEASE) in renewed:
                     daemon.node.leases.until += seconds + CATCHING_UP * keepalive
         self.engine.run_until(self.engine.now + CATCHING_UP * keepalive)
-        self.engine.stirred = True

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hamgr.core.node import Node
-from hamgr.core.peers.membership import Liveness
 from hamgr.core.reign.coordinator import Coordinator
 from hamgr.core.reign.view import JOINING
 
@@ -20,7 +19,8 @@ LEASE: Renewable = ("lease",)
 
 
 def renewable(node: Node) -> dict[Renewable, float]:
-    """Those that each heartbeat puts off, for as long as heartbeats come."""
+    """Those that each heartbeat puts off, for as long as heartbeats come. That a node is suspected, or that one
+    of its links is silent, decides nothing: a leap may pass over it."""
     timing, membership = node.spec.timing, node.membership
     found = {LEASE: node.leases.until}
     if node.arbitration.connected:
@@ -30,31 +30,31 @@ def renewable(node: Node) -> dict[Renewable, float]:
             continue
         found["silent", name] = peer.heard_at + timing.deadtime
         found["deaf", name] = peer.mutual_at + membership.mutual_time
-        if peer.liveness is Liveness.ALIVE:
-            found["suspected", name] = peer.heard_at + timing.warntime
-        for link, up in peer.link_up.items():
-            if up:
-                found["link", name, link] = peer.link_heard[link] + timing.deadtime
     return found
 
 
 def fixed(node: Node) -> Iterator[float]:
-    """The others, but for the retries of groups and of fencings."""
-    timing = node.spec.timing
-    yield from (node.mesh.due, node.voting.due, node.following.due, node.coordinating._decisions.due)
+    """The others, but for elections and for the retries of groups and of fencings."""
+    yield from (node.mesh.due, node.following.due, node.coordinating._decisions.due)
     yield from node.outbox.deadlines()
     yield from (group.stop_by for group in node.own_groups.groups.values())
-    if (claim := node.election.claim) is not None:
-        waits = (2 * timing.keepalive, node.election.patience, timing.settle, timing.deadtime)
-        yield from (claim.began + wait for wait in waits)
     if node.coordinator is not None:
         yield from _of_coordinator(node, node.coordinator)
 
 
+def elections(node: Node) -> Iterator[float]:
+    yield node.voting.due
+    if (claim := node.election.claim) is not None:
+        timing = node.spec.timing
+        waits = (2 * timing.keepalive, node.election.patience, timing.settle, timing.deadtime)
+        yield from (claim.began + wait for wait in waits)
+
+
 def _of_coordinator(node: Node, coordinator: Coordinator) -> Iterator[float]:
     spec, allocation = node.spec, coordinator.allocation
-    fencings = set(coordinator.fence_plans.deadlines())
-    yield from (time for time in coordinator.deadlines() if time not in fencings)
+    for peer in node.membership.peers.values():
+        if not peer.heard and not coordinator.evidence.standing(peer):
+            yield coordinator._watchdogs.safe_at(peer) or node.me.started_at + spec.timing.initdead
     yield coordinator.view._began + JOINING * spec.timing.keepalive
     if allocation.health_settles:
         yield allocation._health._nodes.since + spec.health_delay

@@ -49,7 +49,7 @@ class Fencing:
         """(device, boot of its node): it has taken that life's power."""
 
     def is_futile(self, shooter: Process, victim: str) -> bool:
-        """Each level has failed for this daemon, and would again."""
+        """Each level has failed for this daemon, and would again. No run waits for such tries, and a leap puts them off."""
         return len(self._failed.get((shooter, victim), ())) >= self._around.config.spec.node(victim).fence_levels
 
     def fence(self, shooter: Process, order: Fence) -> None:
@@ -63,8 +63,9 @@ class Fencing:
             results = {device.name: self._order_off(level.shooter.name, device) for device in level.turns.pop(0)}
             level.found |= {name: judge(evidence) for name, (_, evidence) in results.items()}
             took = max(seconds for seconds, _ in results.values())
-            awaited = not self.is_futile(level.shooter, level.order.node)
-            self._around.engine.appoint(took, self._next_turn, level, awaited=awaited)
+            engine = self._around.engine
+            later = engine.after if self.is_futile(level.shooter, level.order.node) else engine.appoint
+            later(took, self._next_turn, level)
             return
         judged = judge_level(level.order.node, level.devices, level.found)
         confirmed = judged.outcome is FenceOutcome.CONFIRMED

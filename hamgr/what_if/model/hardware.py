@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from dataclasses import replace
 
 from hamgr.config.model import LinkConfig, PingConfig
@@ -107,6 +108,22 @@ def hidden_parts(topology: Topology, damage: Damage) -> frozenset[Part]:
         for field in ("cables", "devices_dead", "services_broken", "disks_full")
         for thing in (cables if field == "cables" else getattr(damage, field))
     )
+
+
+def spare_cables(topology: Topology, present: Present, damage: Damage) -> frozenset[Part]:
+    """The dead cables that carry only heartbeats, if all nodes hear the same nodes as they would with them."""
+    others = {*topology.arbiter_networks, *(device.network for device in topology.devices.values())}
+    others = others.union(*topology.group_networks.values(), *topology.ping_networks.values())
+    parts = frozenset(("cables", cable) for cable in damage.cables if cable[1] not in others)
+
+    def heard(broken: Damage) -> list[bool]:
+        hardware = Hardware(topology)
+        hardware.inherit(present)
+        hardware.suffer(broken)
+        alive = [name for name in topology.config.spec.names if name not in damage.nodes_off | damage.daemons_dead]
+        return [bool(hardware.links_between(*pair)) for pair in itertools.combinations(alive, 2)]
+
+    return parts if parts and heard(damage) == heard(without(damage, parts)) else frozenset()
 
 
 def without(damage: Damage, parts: frozenset[Part]) -> Damage:

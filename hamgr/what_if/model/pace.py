@@ -12,7 +12,9 @@ from typing import Any
 
 from hamgr.core.effects import WakeAt
 from hamgr.core.events import Event, Tick
+from hamgr.core.messages import Heartbeat
 from hamgr.core.node import Node
+from hamgr.core.peers.membership import Liveness
 from hamgr.sim.engine import Engine
 
 CATCHING_UP = 2
@@ -53,8 +55,18 @@ class LeapingEngine(Engine):
 class LeapingNode(Node):
     _judges_from = float("-inf")
 
-    def is_catching_up(self, now: float) -> bool:
-        return now < self._judges_from
+    def hears_again(self, now: float, links: tuple[str, ...], sender: str, life: int, beat: Heartbeat) -> bool:
+        """Note a heartbeat that says what the last one said, and decide nothing: the next own one will.
+
+        False if it may change something, and needs a whole step."""
+        peer = self.membership.peers[sender]
+        if peer.liveness is not Liveness.ALIVE or peer.incarnation != life or peer.others.newcomers:
+            return False
+        if not all(map(peer.link_up.get, links)) or (self.leases.quorum_lost and self.election.following):
+            return False
+        self.membership.heartbeat(now, links[0], sender, life, beat)
+        peer.link_heard.update(dict.fromkeys(links, now))
+        return True
 
     def leap(self, seconds: float) -> None:
         self._next_beat += seconds
@@ -62,7 +74,7 @@ class LeapingNode(Node):
         self._judges_from = self._next_beat + (CATCHING_UP - 0.5) * self.spec.timing.keepalive
 
     def _settle(self, now: float, event: Event) -> None:
-        if not self.is_catching_up(now):
+        if now >= self._judges_from:
             super()._settle(now, event)
         elif isinstance(event, Tick):
             if now >= self._next_beat:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from hamgr.core.effects import Announce
+from hamgr.core.effects import Announce, Kind
 from hamgr.faults.outcome import GroupOutcome
 from hamgr.sim.engine import Engine
+
+_VOTES = (Kind.VOTE_ASKED, Kind.VOTE_GIVEN, Kind.VOTE_REFUSED)
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
     """at: seconds after the strike. who: the node that says it; "" for what really happens. kind: of the event, or
-    "down", "up", "off", "reset", "guard", "boot" or "refused"."""
+    "down", "up", "two-owners", "off", "reset", "guard", "boot" or "refused"."""
 
     at: float
     who: str
@@ -20,7 +22,6 @@ class Line:
     text: str
     node: str = ""
     group: str = ""
-    link: str = ""
 
 
 @dataclass(slots=True)
@@ -34,28 +35,36 @@ class _Group:
 
 
 class Record:
+    """elections: how many have begun since anything else was told."""
+
     def __init__(self, engine: Engine, groups: list[str]) -> None:
         self._engine = engine
         self._groups = {name: _Group() for name in groups}
         self._began = 0.0
         self.story: list[Line] = []
         self.fenced: set[str] = set()
+        self.elections = 0
 
     def begin(self) -> None:
         """The faults strike now: what came before does not count."""
         self._began = self._engine.now
         self.story.clear()
         self.fenced.clear()
+        self.elections = 0
         for group in self._groups.values():
             group.before = "".join(group.serving[:1])
             group.down_since, group.outage, group.two_owners = self._began, 0.0, False
 
     def tell(self, kind: str, text: str, node: str = "", group: str = "") -> None:
+        self.elections = 0
         self.story.append(Line(self._engine.now - self._began, "", kind, text, node, group))
 
     def announced(self, who: str, said: Announce) -> None:
+        if said.kind is Kind.NODE_SUSPECTED or (said.kind is Kind.LINK_DOWN and said.node != who):
+            return  # a leap tells these too late
+        self.elections = self.elections + (said.kind is Kind.VOTE_ASKED) if said.kind in _VOTES else 0
         at = self._engine.now - self._began
-        self.story.append(Line(at, who, said.kind.value, said.text, said.node, said.group, said.link))
+        self.story.append(Line(at, who, said.kind.value, said.text, said.node, said.group))
 
     def serves(self, group: str) -> bool:
         return bool(self._groups[group].serving)

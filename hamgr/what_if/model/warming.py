@@ -58,7 +58,8 @@ def _break(cluster: Cluster, present: Present) -> None:
     cluster.part_from_arbiter()
     for name in sorted(present.gone):
         cluster.servers[name].power_off("")
-    _settle(cluster)
+    if present.gone or present.links_down or present.arbiter_down:
+        _settle(cluster)
     for name in sorted(present.gone):
         _ask(cluster, Verb.CONFIRM_FENCED, name)
 
@@ -73,7 +74,8 @@ def _repeat_requests(cluster: Cluster, present: Present) -> None:
     # Last, since they may take the quorum with them.
     for name in sorted(present.silent):
         cluster.servers[name].power_off("")
-    _settle(cluster)
+    if present.silent:
+        _settle(cluster)
 
 
 def _ask(cluster: Cluster, verb: Verb, node: str, group: str = "") -> None:
