@@ -56,7 +56,7 @@ def config(args: argparse.Namespace) -> int:
     except OSError as error:
         print(f"hamgr config: {file}: {error.strerror}", file=sys.stderr)
         return USAGE
-    return push(args, text)
+    return push(args, text, foretells=True)
 
 
 def _undo(args: argparse.Namespace) -> int:
@@ -126,8 +126,9 @@ def _withdraw(args: argparse.Namespace) -> int:
         return tell_outcome(args, lambda: client.request("WithdrawConfig", request), "config withdraw")
 
 
-def push(args: argparse.Namespace, text: bytes, leaving: str = "") -> int:
-    """Have it checked on all nodes, then switched to; said on the way. leaving: a node that the text removes."""
+def push(args: argparse.Namespace, text: bytes, leaving: str = "", foretells: bool = False) -> int:
+    """Have it checked on all nodes, then switched to; said on the way. leaving: a node that the text removes.
+    foretells: show what faults would do with it."""
     with client_for(args) as cluster:
         node = cluster.apart_from(leaving)  # only the node that staged the text can switch to it
         try:
@@ -137,9 +138,30 @@ def push(args: argparse.Namespace, text: bytes, leaving: str = "") -> int:
         good = bool(staged.digest) and not any(verdict.problems for verdict in staged.verdicts)
         if not args.json:
             _show(staged.verdicts)
+        if good and foretells and not _is_wanted(args, cluster, text):
+            return _end(args, False, "not confirmed, nothing is changed", staged)
         if not good or args.check:
             return _end(args, good, "every node would take it" if good else "nothing is changed", staged)
         return _end(args, *_switch(cluster, node, staged.digest), staged)
+
+
+def _is_wanted(args: argparse.Namespace, cluster: Client, text: bytes) -> bool:
+    """Only a human at a terminal is asked, and only if some fault gets worse. A script's push simulates nothing."""
+    is_human = sys.stdin is not None and sys.stdin.isatty() and sys.stdout.isatty()
+    if args.json or getattr(args, "no_what_if", False) or not (is_human or args.check):
+        return True
+    try:
+        from hamgr.cli.what_if.pushing import gets_worse
+
+        is_worse = gets_worse(cluster, text, with_pairs=is_human)
+    except Exception as error:  # whatever it is, the push may be what mends the cluster
+        why = str(error).strip().rpartition("\n")[2]
+        print(f"hamgr config: warning: what-if can't tell what the change does: {why}", file=sys.stderr)
+        return True
+    if not is_worse or args.check or getattr(args, "yes", False):
+        return True
+    print("Push it anyway? [y/N] ", end="", flush=True)
+    return sys.stdin.readline().strip().lower() in ("y", "yes")
 
 
 def _switch(cluster: Client, node: Client, digest: str) -> tuple[bool, str]:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from hamgr.config.table import did_you_mean, either
-from hamgr.faults.services import SERVICE_KINDS as SERVICE_KINDS
+from hamgr.faults.services import SERVICE_KINDS
 from hamgr.faults.topology import DeviceKind, Topology
 from hamgr.machine.text import plain
 

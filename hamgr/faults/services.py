@@ -10,6 +10,10 @@ SERVICE_KINDS = frozenset({"lsb", "ocf", "heartbeat", "command", "process", "sys
 _WATCHING_KINDS = frozenset({"process", "systemd"})
 """They tell by themselves that they have ended."""
 
+_CHECK_KINDS = frozenset({"tcp", "http", "check"})
+_FALL = 2
+"""So many times a check must fail, unless the file says otherwise."""
+
 KERNEL_KINDS = frozenset({"vip", "route"})
 """They start and stop within milliseconds."""
 
@@ -22,7 +26,16 @@ def mortal(group: GroupConfig) -> ResourceConfig | None:
 
 def noticed_after(resource: ResourceConfig) -> float:
     """Seconds, if it fails right after its monitor has run."""
-    return 0.0 if resource.kind in _WATCHING_KINDS else resource.monitor_interval
+    times = int(str(resource.options.get("fall", _FALL))) if resource.kind in _CHECK_KINDS else 1
+    return 0.0 if resource.kind in _WATCHING_KINDS else times * resource.monitor_interval
+
+
+def service_watcher(group: GroupConfig) -> ResourceConfig | None:
+    """Who first notices that the service is dead: its own monitor, or a check that stands behind it."""
+    if (service := mortal(group)) is None:
+        return None
+    behind = group.resources[group.resources.index(service) :]
+    return min((service, *(one for one in behind if one.kind in _CHECK_KINDS)), key=noticed_after)
 
 
 def disk_watcher(group: GroupConfig) -> ResourceConfig | None:

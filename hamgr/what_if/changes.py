@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 Key = tuple[str | int, ...]
+Changes = dict[Key, object]
 Tables = dict[str, Any]
 
 

@@ -75,7 +75,7 @@ class Curing:
     setting: Setting
     tables: Tables
     kinds: Kinds | None
-    _settings: dict[Offer, Runs | None] = field(default_factory=dict)
+    _settings: dict[str, Runs | None] = field(default_factory=dict)
 
     def cures(self, cases: Iterable[tuple[Verdict, Harm]]) -> dict[tuple[Faults, Harm], Offer]:
         """For each harm that some cures remove, these cures. One that only uncovers another cause is added to."""
@@ -106,14 +106,15 @@ class Curing:
 
     def _runs_with(self, cures: Offer) -> Runs | None:
         """None if the file would be wrong with them."""
-        if cures not in self._settings:
+        key = repr([one.changes for one in cures])
+        if key not in self._settings:
             old = self.setting
             try:
                 config = toml.build(old.topology.config.path, changed(self.tables, cures), self.kinds, "")
-                self._settings[cures] = Runs(self.pool, Setting(topology_of(config), old.times, old.present))
+                self._settings[key] = Runs(self.pool, Setting(topology_of(config), old.times, old.present))
             except ConfigError:
-                self._settings[cures] = None
-        return self._settings[cures]
+                self._settings[key] = None
+        return self._settings[key]
 
 
 def _remainder(verdict: Verdict, harm: Harm) -> Harm | None:

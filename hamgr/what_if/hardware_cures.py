@@ -1,4 +1,4 @@
-"""Cures that need a cable, a device or a third host. Each function offers those that fit a verdict, the likeliest first."""
+"""Cures that need a cable, a device or a third host. Each function offers those that fit, the likeliest first."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from hamgr.config.durations import show
 from hamgr.config.model import Config
 from hamgr.core.cluster import Algorithm, QuorumLoss
 from hamgr.core.effects import Kind
+from hamgr.faults.agents import LIARS
 from hamgr.faults.catalogue import Verb
 from hamgr.faults.topology import Device, DeviceKind, Topology
 from hamgr.machine.words import first_few
-from hamgr.what_if.changes import Cure, Key
+from hamgr.what_if.changes import Changes, Cure
 from hamgr.what_if.harm import Verdict
-from hamgr.what_if.model.fencing import LIARS
 from hamgr.what_if.times import completed
 
 Offer = tuple[Cure, ...]
@@ -57,19 +57,19 @@ def for_fencing(verdict: Verdict) -> Iterator[Offer]:
         if own := [one for one in feed.devices if topology.devices[one].node in feed.nodes]:
             nodes = listed(dict.fromkeys(topology.devices[one].node for one in own))
             weakness = f"{listed(own, 'is', 'are')} on the power feed {feed.name}, like {nodes}"
-            changes: dict[Key, object] = {
+            changes: Changes = {
                 ("power", feed.name, "devices"): [one for one in feed.devices if one not in own],
                 ("power", f"{NEW}-for-{feed.name}"[:63], "devices"): own,
             }
             yield (Cure(weakness, "Put a fence device on another feed than its node", changes),)
     if any(one.site in _targets(verdict, Verb.SITE_LOST) or damage.sites_cut for one in devices):
-        yield from _watchdogs(config, "no other site can fence the nodes of a site that is lost or cut off")
+        yield from _watchdogs(config, "No other site can fence the nodes of a site that is lost or cut off")
     elif any(_has_no_power(verdict, one) for one in devices):
-        yield from _watchdogs(config, "a node without power can't be fenced, because its BMC has none either")
+        yield from _watchdogs(config, "A node without power can't be fenced, because its BMC has none either")
     elif devices:
         yield (_second_level(verdict, devices),)
     if victims:
-        yield from _watchdogs(config, "nothing else stops a node that can't be fenced")
+        yield from _watchdogs(config, "Nothing else stops a node that can't be fenced")
 
 
 def _has_no_power(verdict: Verdict, device: Device) -> bool:
@@ -94,7 +94,7 @@ def _second_level(verdict: Verdict, devices: list[Device]) -> Cure:
         there = [one.name for one in topology.devices.values() if _switch_of(topology, one.network) == network.switch]
         weakness = f"{listed(there, 'hangs', 'hang')} on the switch {network.switch}"
         return _new_level(config, config.spec.names, weakness, advice)
-    return _new_level(config, config.spec.names, "one failed fence device is enough to stop a takeover", advice)
+    return _new_level(config, config.spec.names, "One failed fence device is enough to stop a takeover", advice)
 
 
 def _switch_of(topology: Topology, network: str) -> str:
@@ -102,7 +102,7 @@ def _switch_of(topology: Topology, network: str) -> str:
 
 
 def _new_level(config: Config, nodes: Iterable[str], weakness: str, advice: str) -> Cure:
-    changes: dict[Key, object] = {}
+    changes: Changes = {}
     for node in nodes:
         level = 1 + max((one.level for one in config.fence_devices if one.node == node), default=0)
         changes["fence", f"{NEW}-{config.spec.rank(node) + 1}-{level}"] = _pdu(config, node, level)
@@ -115,7 +115,7 @@ def _pdu(config: Config, node: str, level: int) -> dict[str, object]:
 
 
 def _watchdogs(config: Config, weakness: str) -> Iterator[Offer]:
-    changes: dict[Key, object] = {}
+    changes: Changes = {}
     for node in (name for name in config.spec.names if name not in config.watchdogs):
         changes |= {("node", node, "watchdog"): "/dev/watchdog", ("node", node, "watchdog_timeout"): "10s"}
     cures = [Cure(weakness, "Give each node a watchdog (docs/watchdog.md)", changes)] * bool(changes)
@@ -127,7 +127,7 @@ def for_liars(verdict: Verdict) -> Iterator[Offer]:
     config = verdict.config
     if liars := [one for one in config.fence_devices if known_agents.name(one) in LIARS]:
         weakness = f"{listed((one.name for one in liars), 'says', 'say')} off without switching anything"
-        changes: dict[Key, object] = {("fence", one.name): _pdu(config, one.node, one.level) for one in liars}
+        changes: Changes = {("fence", one.name): _pdu(config, one.node, one.level) for one in liars}
         yield (Cure(weakness, "Use a real fence device", changes),)
 
 
@@ -135,11 +135,11 @@ def for_liars(verdict: Verdict) -> Iterator[Offer]:
 
 
 def _arbiter(config: Config) -> Cure:
-    changes: dict[Key, object] = {("arbiter", "address"): f"{SPARE}.1.10", ("timing", "lease"): None}
+    changes: Changes = {("arbiter", "address"): f"{SPARE}.1.10", ("timing", "lease"): None}
     changes |= {("cluster", key): None for key in ("two_node", "wait_for_all", "fence_delay", "fence_delay_random")}
     changes["quorum", "auto_tie_breaker"] = None
     so = "so no watchdog counts, and a split is a race" if config.spec.two_node else "which could decide a tie"
-    return Cure(f"the cluster has no arbiter, {so}", "Add an arbiter on a third host (docs/arbiter.md)", changes)
+    return Cure(f"The cluster has no arbiter, {so}", "Add an arbiter on a third host (docs/arbiter.md)", changes)
 
 
 def for_shoot_out(verdict: Verdict) -> Iterator[Offer]:
@@ -153,21 +153,21 @@ def for_quorum(verdict: Verdict) -> Iterator[Offer]:
     yield from for_shoot_out(verdict)
     for feed in (topology.feeds[name] for name in _targets(verdict, Verb.POWER_FAIL)):
         if feed.arbiter and (feed.nodes or feed.switches):
-            weakness = f"the arbiter is on the power feed {feed.name}, like {listed((*feed.nodes, *feed.switches))}"
+            weakness = f"The arbiter is on the power feed {feed.name}, like {listed((*feed.nodes, *feed.switches))}"
             yield (Cure(weakness, "Put it on a feed of its own", {("power", feed.name, "arbiter"): None}),)
     shared = {_switch_of(topology, one) for one in topology.arbiter_networks} & _link_switches(topology)
     if shared and {network for _, network in damage.cables} >= set(topology.arbiter_networks):
-        changes: dict[Key, object] = {("arbiter", "addresses"): None, ("arbiter", "address"): f"{SPARE}.1.10"}
-        weakness = f"the arbiter hangs on the switch {listed(sorted(shared))}, like the heartbeats"
+        changes: Changes = {("arbiter", "addresses"): None, ("arbiter", "address"): f"{SPARE}.1.10"}
+        weakness = f"The arbiter hangs on the switch {listed(sorted(shared))}, like the heartbeats"
         yield (Cure(weakness, "Let the nodes reach it over another network", changes),)
     may_decide = config.arbiter is not None and not damage.arbiter_down and len(config.spec.nodes) > 2
     if may_decide and config.spec.algorithm is Algorithm.FFSPLIT:
         advice = 'Set algorithm = "lms" in [quorum]; the cluster then needs all nodes while the arbiter is down'
-        yield (Cure("the arbiter's one vote is too little", advice, {("quorum", "algorithm"): "lms"}),)
+        yield (Cure("The arbiter's one vote is too little", advice, {("quorum", "algorithm"): "lms"}),)
     stopped = verdict.told(Kind.GROUP_STOPPING, "the quorum is lost")
     if stopped and config.spec.on_quorum_loss is QuorumLoss.STOP and not config.watchdogs:
         advice = 'Set on_quorum_loss = "freeze", if you trust your fencing (docs/quorum.md)'
-        yield (Cure("a node without a quorum stops its groups", advice, {("cluster", "on_quorum_loss"): "freeze"}),)
+        yield (Cure("A node without a quorum stops its groups", advice, {("cluster", "on_quorum_loss"): "freeze"}),)
 
 
 # -- links and power --------------------------------------------------------------------------------------------
@@ -184,7 +184,9 @@ def for_links(verdict: Verdict) -> Iterator[Offer]:
     if len(switches) != 1 or len(links) < len(config.links) or not dark >= set(topology.link_networks.values()):
         return
     (switch,) = switches
-    weakness = f"the links {listed(links)} hang on one switch, {switch}" if links[1:] else f"{links[0]} is the only link"
+    weakness = (
+        f"The links {listed(links)} hang on one switch, {switch}" if links[1:] else f"{links[0]} is the only link"
+    )
     last = topology.networks[topology.link_networks[links[-1]]]
     if len(last.links) < len(links):
         told = next(one for one in config.switches if one.name == switch)
@@ -192,7 +194,7 @@ def for_links(verdict: Verdict) -> Iterator[Offer]:
         advice = f"Put {last.name} on another switch, or on a direct cable"
         yield (Cure(weakness, advice, {("switch", switch, "networks"): rest}),)
         return
-    changes: dict[Key, object] = {("link", NEW): {"kind": "udp"}}
+    changes: Changes = {("link", NEW): {"kind": "udp"}}
     for number, node in enumerate(config.spec.names, 1):
         changes["node", node, "address", NEW] = f"{SPARE}.2.{number}"
     yield (Cure(weakness, "Add a link over another switch, or over a direct cable", changes),)

@@ -33,21 +33,21 @@ class Cause(enum.Enum):
     LIAR = "a fence device lies"
     STOP_FAILS = "a stop takes too long"
     START_FAILS = "a start takes too long"
-    UNHEARD = "the nodes do not hear each other"
+    UNHEARD = "a node is not heard"
     SHOOT_OUT = "the nodes fence each other"
     NO_QUORUM = "no quorum is left"
     NO_FENCING = "a node can't be fenced"
     APPROVAL = "hamgr waits for approval"
     MAINTENANCE = "hamgr is in maintenance"
     NO_NODE = "no node may run it"
-    LEADER = "it needs a group that is down"
-    UNNOTICED = "nobody notices the lost disk"
-    STAYS = "it stays behind a dead cable"
-    RESTLESS = "the cluster does not come to rest"
+    LEADER = "it needs a stopped group"
+    UNNOTICED = "the loss goes unnoticed"
+    STAYS = "it stays at a dead cable"
+    RESTLESS = "hamgr does not come to rest"
     NO_POWER = "too much is on one feed"
     NO_CLIENTS = "clients reach no node"
     NOTHING_LEFT = "no node is left for it"
-    OTHER = "see `hamgr what-if FAULT`"
+    OTHER = "hamgr does not move it"
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,6 +133,8 @@ class Verdict:
         name, names = group.group, self.config.spec.names
         if any(one == name for _, one in self.told(Kind.GROUP_FAILED, "start did not end")):
             return Cause.START_FAILS
+        if any(one == name for _, one in self.told(Kind.GROUP_FAILED, "stop did not end")):
+            return Cause.STOP_FAILS
         if set(names) <= {one.node for one in self.run.story if one.kind == "off"}:
             return Cause.SHOOT_OUT
         others = tuple(f"{one.group}: " for one in self.run.groups if one.group != name)
@@ -142,7 +144,9 @@ class Verdict:
             for cause, phrases in causes:
                 if any(phrase in wait for wait in waits for phrase in phrases):
                     return cause
-        last = next((one.node for one in reversed(self.run.story) if one.kind == "group-started" and one.group == name), "")
+        last = next(
+            (one.node for one in reversed(self.run.story) if one.kind == "group-started" and one.group == name), ""
+        )
         node = last or group.before
         if name in self.topology.on_shared_disk and node in self.damage.disks_lost:
             watched = any(disk_watcher(one) for one in self.config.groups if one.name == name)

@@ -10,7 +10,7 @@ from hamgr.config.model import Config, GroupConfig
 from hamgr.core.cluster import GroupSpec, Mode, Timing
 from hamgr.core.effects import Kind
 from hamgr.faults.services import SERVICE_KINDS, noticed_after, slow_resources, start_limit, stop_limit
-from hamgr.what_if.changes import Cure, Key
+from hamgr.what_if.changes import Changes, Cure, Key
 from hamgr.what_if.hardware_cures import Offer, listed
 from hamgr.what_if.harm import Verdict
 from hamgr.what_if.times import completed
@@ -57,7 +57,7 @@ def for_placement(verdict: Verdict, name: str) -> Iterator[Offer]:
             sites = {topology.site_of(node) for node in group.nodes}
             where = f"at the site {min(sites)}" if len(sites) == 1 and "" not in sites else f"on {listed(group.nodes)}"
             weakness = f"{group.name} may run only {where if group.nodes[1:] else f'on {group.nodes[0]}'}"
-            changes = {("group", group.name, "nodes"): [*group.nodes, *others]}
+            changes: Changes = {("group", group.name, "nodes"): [*group.nodes, *others]}
             yield (Cure(weakness, f"Add {listed(others)} to its nodes", changes),)
         if group.apart_from:
             weakness = f"{group.name} never runs beside {listed(group.apart_from)}, also when no other node is left"
@@ -70,19 +70,21 @@ def _room(config: Config) -> Cure:
     needs: dict[str, int] = {}
     for what, amount in (need for group in config.spec.groups if group.enabled for need in group.needs):
         needs[what] = needs.get(what, 0) + amount
-    changes = {("node", node, "capacity", what): amount for node in config.spec.names for what, amount in needs.items()}
+    changes: Changes = {
+        ("node", node, "capacity", what): amount for node in config.spec.names for what, amount in needs.items()
+    }
     wanted = ", ".join(f"{what} = {amount}" for what, amount in needs.items())
-    return Cure("the nodes that are left have no room for all groups", f"Give each node {wanted}", changes)
+    return Cure("The nodes that are left have no room for all groups", f"Give each node {wanted}", changes)
 
 
 def for_approval(verdict: Verdict, name: str) -> Iterator[Offer]:
     spec, advice = verdict.config.spec, 'Set mode = "automatic"'
     if spec.mode is not Mode.AUTOMATIC:
-        yield (Cure(f'the cluster has mode = "{spec.mode.value}"', advice, {("cluster", "mode"): "automatic"}),)
+        yield (Cure(f'The cluster has mode = "{spec.mode.value}"', advice, {("cluster", "mode"): "automatic"}),)
         return
     for group in _with_leaders(verdict.config, name):
         if group.mode is not Mode.AUTOMATIC:
-            changes = {("group", group.name, "mode"): "automatic"}
+            changes: Changes = {("group", group.name, "mode"): "automatic"}
             yield (Cure(f'{group.name} has mode = "{group.mode.value}"', advice, changes),)
 
 
@@ -90,7 +92,7 @@ def for_disk(verdict: Verdict, name: str) -> Iterator[Offer]:
     group = _group(verdict.config, name)
     mounts = [one.name for one in group.resources if one.kind == "filesystem"]
     changes = {_of_resource(group, one, "probe"): True for one in mounts}
-    yield (Cure(f"nothing notices when {name} loses its disk", f"Set probe = true for {listed(mounts)}", changes),)
+    yield (Cure(f"Nothing notices when {name} loses its disk", f"Set probe = true for {listed(mounts)}", changes),)
 
 
 def for_staying(verdict: Verdict, name: str) -> Iterator[Offer]:
@@ -108,16 +110,23 @@ def for_slowness(verdict: Verdict, name: str) -> Iterator[Offer]:
     if name in damage.services_died or any(name == one for one, _ in damage.services_broken) or damage.disks_lost:
         watched = [one for one in group.resources if one.kind in SERVICE_KINDS or one.options.get("probe") is True]
         if slow := [one for one in watched if noticed_after(one) > USUAL_MONITOR]:
-            weakness = f"a monitor looks at {name} only every {show(max(map(noticed_after, slow)))}"
+            weakness = f"A monitor looks at {name} only every {show(max(map(noticed_after, slow)))}"
             advice = f'Set monitor_interval = "{show(USUAL_MONITOR)}" for {listed(one.name for one in slow)}'
-            yield (Cure(weakness, advice, {_of_resource(group, one.name, "monitor_interval"): USUAL_MONITOR for one in slow}),)
+            yield (
+                Cure(
+                    weakness, advice, {_of_resource(group, one.name, "monitor_interval"): USUAL_MONITOR for one in slow}
+                ),
+            )
         if policy.restarts > USUAL_RESTARTS:
-            changes = {("group", name, "restarts"): USUAL_RESTARTS, ("group", name, "migration_threshold"): None}
+            changes: Changes = {
+                ("group", name, "restarts"): USUAL_RESTARTS,
+                ("group", name, "migration_threshold"): None,
+            }
             weakness = f"{name} is restarted {policy.restarts} times before it moves"
             yield (Cure(weakness, f"Set restarts = {USUAL_RESTARTS}", changes),)
         return
     for owner, key, delay in (
-        ("the cluster", ("cluster", "takeover_delay"), spec.takeover_delay),
+        ("The cluster", ("cluster", "takeover_delay"), spec.takeover_delay),
         (name, ("group", name, "takeover_delay"), policy.takeover_delay),
     ):
         if delay:
@@ -127,5 +136,5 @@ def for_slowness(verdict: Verdict, name: str) -> Iterator[Offer]:
         advice = f'Set deadtime = "{show(usual)}" or less, and let hamgr derive the rest of [timing]'
         yield (Cure(f"deadtime is {show(spec.timing.deadtime)}", advice, {("timing",): {"deadtime": usual}}),)
     if spec.health_delay > max(usual, spec.timing.deadtime):
-        weakness = f"a dead cable counts only after a health_delay of {show(spec.health_delay)}"
+        weakness = f"A dead cable counts only after a health_delay of {show(spec.health_delay)}"
         yield (Cure(weakness, "Remove it", {("cluster", "health_delay"): None}),)

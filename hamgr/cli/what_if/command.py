@@ -60,7 +60,9 @@ def _without_file(args: argparse.Namespace) -> list[str]:
     """`hamgr check FILE` takes its file without an option, so this does too."""
     words: list[str] = [word for word in args.faults if word.strip()]
     for word in dict.fromkeys(words[:1] + words[-1:]):
-        is_path = word.endswith(".toml") or word.startswith(("/", "./", "../")) or (Path(word[:255]) / "ha.cf").is_file()
+        is_path = (
+            word.endswith(".toml") or word.startswith(("/", "./", "../")) or (Path(word[:255]) / "ha.cf").is_file()
+        )
         if is_path and args.file is None:
             args.file = Path(word)
             words.remove(word)
@@ -112,11 +114,11 @@ def _progress() -> Iterator[Callable[[int, int], None]]:
 
     def write(text: str) -> None:
         with own_escape_codes():
-            print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
+            print(f"\r\x1b[K{text}", end="", flush=True)
 
     def show(done: int, asked: int) -> None:
         nonlocal due, shown
-        if time.monotonic() >= due and is_screen(sys.stderr):
+        if time.monotonic() >= due and is_screen(sys.stdout):
             due, shown = time.monotonic() + OFTEN, True
             write(f"{done} of {asked} runs that are known so far")
 

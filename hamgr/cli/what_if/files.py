@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import ipaddress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from hamgr.cli import target
 from hamgr.config import toml, toml_text
 from hamgr.config.kinds import Kinds
-from hamgr.config.linuxha.build import HA_CF, config_of
+from hamgr.config.linuxha.build import AUTHKEYS, HA_CF, config_of, draft_of
 from hamgr.config.linuxha.lines import lines_of
 from hamgr.config.linuxha.this_machine import Here, this_machine
 from hamgr.config.model import Config
@@ -46,12 +46,22 @@ def from_path(path: Path) -> File:
     if not path.is_dir():
         return from_text(toml_text.read(path), path)
     try:
-        config, draft = config_of(path, this_machine(""), kinds())
+        return _from_heartbeat(path, this_machine(""))
     except ConfigError:
         if (here := _first_node(path)) is None:
             raise
-        config, draft = config_of(path, here, kinds())
-        return File(config, draft.tables, "the ucast lines of ha.cf are taken to be in the order of the nodes")
+    return replace(_from_heartbeat(path, here), note="the ucast lines are taken to be in the order of the nodes")
+
+
+def _from_heartbeat(directory: Path, here: Here) -> File:
+    """The keys do not matter here, so they may be missing."""
+    try:
+        config, draft = config_of(directory, here, kinds())
+    except ConfigError as error:
+        if others := tuple(one for one in error.problems if one.file.name != AUTHKEYS):
+            raise ConfigError(others) from None
+        draft = draft_of(directory, here)
+        config = toml.build(directory, draft.tables, kinds(), "")
     return File(config, draft.tables)
 
 

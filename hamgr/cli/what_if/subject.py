@@ -18,7 +18,7 @@ from hamgr.config import durations
 from hamgr.config.default_paths import DEFAULT_ADMIN_SOCKET, DEFAULT_CONFIG
 from hamgr.config.model import DEFAULT_HA_DIR, Config
 from hamgr.config.table import did_you_mean, either
-from hamgr.core.status import Status
+from hamgr.core.status import Status, runs_another
 from hamgr.faults.outcome import Times
 from hamgr.v1 import admin_pb2 as pb
 from hamgr.what_if import measuring
@@ -114,7 +114,7 @@ def _with_state(client: Client, status: Status, file: files.File) -> Subject:
         asked = [replace(one, why=_reasons(client, one.name) or one.why) for one in status.groups[:EXPLAINED]]
         status = replace(status, groups=(*asked, *status.groups[EXPLAINED:]))
     runs = next((node.config for node in status.nodes if node.name == status.node), "")
-    notes = ("the cluster runs another configuration than this file",) * (runs not in ("", file.config.digest))
+    notes = ("the cluster runs another configuration than this file",) * runs_another(runs, file.config.digest)
     present = present_of(status, file.config)
     return Subject(file, present, measured_in(client, file.config), running=True, notes=notes)
 

@@ -22,6 +22,8 @@ WIDTH = 118
 MOST_LINES = 60
 FEW = 4
 
+_HEAD = ("fault", "what stops", "for how long", "why", "cure")
+
 _UNTOLD = {
     kind.value
     for kind in (
@@ -39,17 +41,6 @@ def seconds(time: float) -> str:
 def wrapped(text: str, indent: str = "") -> str:
     further = " " * (len(indent) or 2)
     return textwrap.fill(text, WIDTH, initial_indent=indent, subsequent_indent=further, break_on_hyphens=False)
-
-
-def _sentence(text: str) -> str:
-    """Names keep their letter case."""
-    first = text.partition(" ")[0]
-    return f"{text[0].upper() if first in ('the', 'a', 'no', 'nothing', 'one') and _is_article(text) else text[0]}{text[1:]}."
-
-
-def _is_article(text: str) -> bool:
-    """The "a" of "a has no fence device" is a node."""
-    return not text.startswith("a ") or text.split()[1] in ("node", "monitor", "dead")
 
 
 def heading(subject: Subject, groups: Sequence[GroupOutcome]) -> Iterator[str]:
@@ -106,7 +97,7 @@ def story(case: Case) -> Iterator[str]:
     yield ""
     yield from map(wrapped, _result(case))
     yield from (wrapped(f"The status then says: {wait}") for wait in verdict.run.waits[: 2 * FEW])
-    yield from (wrapped(f"Cure: {_sentence(cure.weakness)} {cure.advice}.") for cure in case.cures)
+    yield from (wrapped(f"Cure: {cure.weakness}. {cure.advice}.") for cure in case.cures)
 
 
 def _result(case: Case) -> Iterator[str]:
@@ -138,36 +129,44 @@ def needs_human(harms: Iterable[Harm]) -> bool:
 
 def table(rows: Sequence[Row]) -> Iterator[str]:
     numbers = {cure: n for n, cure in enumerate(dict.fromkeys(one for row in rows for one in row[0].cures), 1)}
-    cells = [("fault", "what stops", "for how long", "why", "cure"), *(_cells(row, numbers) for row in rows)]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    head, *lines = ("  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in cells)
     for section in Section:
-        if own := [line for line, row in zip(lines, rows, strict=True) if row[0].section is section]:
-            yield from ("", f"{section.value}:", head, *own)
+        if own := [_cells(row, numbers) for row in rows if row[0].section is section]:
+            yield from ("", f"{section.value}:", *_aligned([_HEAD, *own]))
     if numbers:
         yield from ("", "Cures, each of which was tried in the simulator:")
-        yield from (wrapped(f"{_sentence(one.weakness)} {one.advice}.", f"{n:3}. ") for one, n in numbers.items())
+        yield from (wrapped(f"{one.weakness}. {one.advice}.", f"{n:3}. ") for one, n in numbers.items())
     if any(row[0].news[0].cause is Cause.NO_CLIENTS for row in rows):
         yield from ("", "Clients reach an address through one switch. Only a bond over two switches mends that.")
+
+
+def _aligned(lines: Sequence[Sequence[str]]) -> Iterator[str]:
+    """Without the columns that have only their head."""
+    columns = [column for column in zip(*lines, strict=True) if any(column[1:])]
+    widths = [max(map(len, column)) for column in columns]
+    return ("  " + "  ".join(map(str.ljust, line, widths)).rstrip() for line in zip(*columns, strict=True))
 
 
 def _cells(row: Row, numbers: Mapping[Cure, int]) -> tuple[str, str, str, str, str]:
     """All but the cure are those of its worst case."""
     case, worst = row[0], row[0].news[0]
-    fault = in_words(case.verdict.faults) + (f" (+{len(row) - 1} alike)" if row[1:] else "")
+    fault = in_words(case.verdict.faults) + (f" (+{len(row) - 1})" if row[1:] else "")
     groups = [harm for harm in case.news if not harm.is_of_node]
     stopped = [harm.subject for harm in groups if needs_human([harm]) == needs_human(groups)]
     why = "" if worst.grade is Grade.OUTAGE else worst.cause.value
     if worst.is_of_node:
         why = f"{worst.subject} is fenced: {why}"
     elif len({harm.cause for harm in groups if harm.grade is worst.grade}) > 1:
-        why += ", and more"
+        why += ", ..."
     cure = ", ".join(map(str, sorted(numbers[one] for one in case.cures)))
     cure += " (in part)" if cure and not case.is_mended else ""
-    return fault, first_few(stopped, 3) or "nothing", how_long(groups), why, cure or "-"
+    return fault, _some(stopped) or "nothing", _how_long(groups), why, cure
 
 
-def how_long(harms: Sequence[Harm]) -> str:
+def _some(names: Sequence[str]) -> str:
+    return ", ".join(names) if len(names) <= 3 else f"{names[0]} and {len(names) - 1} more"
+
+
+def _how_long(harms: Sequence[Harm]) -> str:
     if needs_human(harms):
         return "until you come"
     return seconds(max(harm.seconds for harm in harms)) if harms else "-"
@@ -179,4 +178,6 @@ def summary(singles: int, pairs: int, cases: Sequence[Case]) -> str:
     if pairs:
         no_worse = pairs - sum(len(case.verdict.faults) == 2 for case in cases)
         text += f" {no_worse} of {pairs} pairs are no worse than one of their halves."
-    return wrapped(f"{text} `hamgr what-if FAULT` tells the story of a row, and --json has all.")
+    return wrapped(
+        f"{text} A row shows its worst case, and (+N) counts others like it. `hamgr what-if FAULT` tells the story."
+    )

@@ -29,7 +29,9 @@ MOST_BEATS = 1000
 LOST_ELECTIONS = 2
 """When each node could have lost so many in a row, and nothing else has happened, they all will be lost."""
 
-_GIST = operator.attrgetter(*(one.name for one in dataclasses.fields(Heartbeat) if one.name not in ("sent_us", "echoes")))
+_GIST = operator.attrgetter(
+    *(one.name for one in dataclasses.fields(Heartbeat) if one.name not in ("sent_us", "echoes"))
+)
 
 GUARD: deadlines.Renewable = ("guard",)
 
@@ -57,6 +59,9 @@ class Cluster:
         self._said: dict[tuple[str, str, type], object] = {}
         self._renewable: dict[str, dict[deadlines.Renewable, float]] = {}
         self._claims_from = 0.0
+        # Real nodes never notice a death at the very same moment. These would, and would split their votes.
+        most = spec.timing.keepalive / 3
+        self._lateness = {name: min(most, LATENCY * (1 + 1.5 * rank)) for rank, name in enumerate(spec.names)}
 
     # -- between the machines -----------------------------------------------------------------------------------
 
@@ -68,7 +73,8 @@ class Cluster:
                 self.engine.stirred |= is_news
                 if self.servers[to].process is not None and (links := hardware.links_between(machine.name, to)):
                     packet = Packet(machine.name, process.incarnation, to, to_incarnation, body, number)
-                    self.engine.after(LATENCY, self._arrives, links, packet, is_news or not self.takes_shortcuts)
+                    delay = LATENCY if is_news else self._lateness[to]
+                    self.engine.after(delay, self._arrives, links, packet, is_news or not self.takes_shortcuts)
             # After a leap the arbiter first hears those who claim nothing. Else it would take them for dead.
             case AskArbiter(report) if not process.muted and not (report.claim and self.engine.now < self._claims_from):
                 if isinstance(self.arbiter, DiskArbitration):
@@ -220,7 +226,7 @@ class Cluster:
             if (name, GUARD) in renewed:
                 server.guarded_until += seconds + CATCHING_UP * keepalive
             if (daemon := server.speaker) is not None:
-                daemon.node.leap(seconds)
+                daemon.node.leap(beats)
                 if (name, deadlines.LEASE) in renewed:
                     daemon.node.leases.until += seconds + CATCHING_UP * keepalive
         self.engine.run_until(self.engine.now + CATCHING_UP * keepalive)

@@ -10,6 +10,7 @@ from hamgr.config.model import FenceDeviceConfig
 from hamgr.config.tables import fabric_fence
 from hamgr.core.effects import Fence
 from hamgr.core.events import FenceFinished, FenceOutcome
+from hamgr.faults import agents
 from hamgr.faults.topology import DeviceKind
 from hamgr.fencing.level import judge_level, turns
 from hamgr.fencing.verdict import Evidence, Judgement, Order, Reading, judge
@@ -19,16 +20,6 @@ from hamgr.what_if.model.surroundings import Surroundings
 
 FIRST_PAUSE, LONGEST_PAUSE = 0.05, 1.0
 """Seconds between two attempts, as in `hamgr.fencing.orders`."""
-
-LOGIN_TIMEOUTS = {"fence_hamgr_ipmi": 2.0, "fence_hamgr_ssh": 3.0}
-"""Seconds after which these agents give a silent device up. Any other one is assumed to run until it is killed."""
-
-SWITCHED = 0.8
-"""The share of a fencing after which the victim is off. The rest is for reading that back."""
-
-LIARS = frozenset({"fence_hamgr_null", "fence_dummy"})
-DISK_AGENTS = frozenset({"fence_hamgr_disk", known_agents.SBD, fabric_fence.SCSI, *known_agents.KEYS})
-RESETS = frozenset({"fence_hamgr_disk", known_agents.SBD})
 
 
 @dataclass(slots=True)
@@ -49,7 +40,7 @@ class Fencing:
         """(device, boot of its node): it has taken that life's power."""
 
     def is_futile(self, shooter: Process, victim: str) -> bool:
-        """Each level has failed for this daemon, and would again. No run waits for such tries, and a leap puts them off."""
+        """Each level has failed for this daemon, and would again. No run waits for more, and a leap puts them off."""
         return len(self._failed.get((shooter, victim), ())) >= self._around.config.spec.node(victim).fence_levels
 
     def fence(self, shooter: Process, order: Fence) -> None:
@@ -91,15 +82,14 @@ class Fencing:
         agent, victim = known_agents.name(device), self._servers[device.node]
         takes = self._around.times.fence[device.name]
         if why := self._hindrance(shooter, device):
-            patience = min(device.timeout, _seconds(device, "login_timeout", LOGIN_TIMEOUTS.get(agent, device.timeout)))
-            return _all_attempts(device, patience), Evidence(Order.REFUSED, said=why)
+            return _all_attempts(device, agents.gives_up_after(device)), Evidence(Order.REFUSED, said=why)
         if agent in known_agents.SWITCHES_NOTHING:
             return takes, Evidence(Order.DONE, Reading.NOTHING)
         if (device.name, victim.boots) in self._switched:
             takes = min(takes, device.timeout)
-        elif agent not in LIARS:
-            self._around.engine.appoint(takes * SWITCHED, self._takes_effect, device, victim.boots)
-        takes = max(takes, _seconds(device, "proof_time", 0.0))
+        elif agent not in agents.LIARS:
+            self._around.engine.appoint(takes * agents.SWITCHED, self._takes_effect, device, victim.boots)
+        takes = agents.takes(device, takes)
         if device.timeout_given and takes > device.attempts * device.timeout:
             said = f"killed after {device.timeout:g} s without an answer"
             return _all_attempts(device, device.timeout), Evidence(Order.INTERRUPTED, said=said)
@@ -113,11 +103,11 @@ class Fencing:
             return "nobody has confirmed it"
         if not hardware.reaches_device(shooter, device.name):
             return "it does not answer"
-        if agent in DISK_AGENTS and not hardware.has_disk(shooter):
+        if agent in agents.DISK_AGENTS and not hardware.has_disk(shooter):
             return f"{shooter} has lost the disk"
         if place.kind is DeviceKind.ASKS_VICTIM:
             wired = hardware.has_cable(device.node, place.network) if place.network else True
-            hears = hardware.has_disk(device.node) if agent in DISK_AGENTS else wired
+            hears = hardware.has_disk(device.node) if agent in agents.DISK_AGENTS else wired
             if not hears or not self._servers[device.node].powered:
                 return f"{device.node} does not answer"
         return ""
@@ -130,7 +120,7 @@ class Fencing:
         if fabric_fence.shuts_out_only(device):
             around.record.tell("off", f"{device.name} shuts {device.node} out of its disks", device.node)
             around.engine.appoint(device.unfence_check or fabric_fence.UNFENCE_CHECK, victim.shut_out)
-        elif known_agents.name(device) in RESETS:
+        elif known_agents.name(device) in agents.RESETS:
             around.record.tell("off", f"{device.name} resets {device.node}", device.node)
             victim.restart()
         else:
@@ -141,11 +131,3 @@ class Fencing:
 def _all_attempts(device: FenceDeviceConfig, each: float) -> float:
     pauses = (min(LONGEST_PAUSE, FIRST_PAUSE * 2.0**number) for number in range(device.attempts - 1))
     return device.attempts * each + sum(pauses)
-
-
-def _seconds(device: FenceDeviceConfig, option: str, default: float) -> float:
-    try:
-        found = float(device.options.get(option, default))
-    except ValueError:
-        return default
-    return found if 0 <= found < float("inf") else default

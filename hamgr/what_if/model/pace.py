@@ -68,7 +68,9 @@ class LeapingNode(Node):
         peer.link_heard.update(dict.fromkeys(links, now))
         return True
 
-    def leap(self, seconds: float) -> None:
+    def leap(self, beats: int) -> None:
+        seconds = beats * self.spec.timing.keepalive
+        self.following._pulses += beats + CATCHING_UP  # its reports keep their rhythm
         self._next_beat += seconds
         self._wake += seconds
         self._judges_from = self._next_beat + (CATCHING_UP - 0.5) * self.spec.timing.keepalive

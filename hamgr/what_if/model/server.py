@@ -189,7 +189,8 @@ class Server(Machine):
                 self.set_link(link, False)
         for ping in around.config.pings:
             if not around.hardware.answers(ping, self.name):
-                around.engine.appoint(ping.deadtime + ping.interval / 2, self._ping_is_lost, ping.name)
+                # Its deadtime runs from its last answer.
+                around.engine.appoint(ping.deadtime - ping.interval / 2, self._ping_is_lost, ping.name)
         self.judge_health()
 
     def _ping_is_lost(self, name: str) -> None:

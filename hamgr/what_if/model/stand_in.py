@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from hamgr.config.model import GroupConfig, ResourceConfig
 from hamgr.core.cluster import GroupState
-from hamgr.faults.services import disk_watcher, mortal, noticed_after, start_limit, stop_limit
+from hamgr.faults.services import disk_watcher, noticed_after, service_watcher, start_limit, stop_limit
 from hamgr.sim.machines.process import Process
 from hamgr.sim.machines.services import Service
 from hamgr.what_if.model.surroundings import Surroundings
@@ -26,6 +26,7 @@ class StandIn(Service):
         self._group = group
         self._node = node
         self._started_here = False
+        self._needs_time_to_stop = False
 
     def tell(self) -> None:
         """Tell the record what is true now."""
@@ -49,7 +50,10 @@ class StandIn(Service):
         self.begun = self.active = True
         self._started_here = self.broken = False
         self.tell()
-        takes, limit = around.times.start[self.spec.name] if around.struck else GLANCE, start_limit(self._group)
+        # Without its disk, a start ends at the mount, before any service.
+        self._needs_time_to_stop = self._has_its_disk()
+        takes = around.times.start[self.spec.name] if around.struck and self._has_its_disk() else GLANCE
+        limit = start_limit(self._group)
         problem = f"start did not end within {limit:g} s" if takes > limit else ""
         if around.struck and not problem and not self.can_start():
             problem = "its service does not start" if self._has_its_disk() else "its disk can't be mounted"
@@ -65,7 +69,9 @@ class StandIn(Service):
         operation, around = self._begin(process), self._around
         self._started_here = False
         self.tell()
-        takes = around.times.stop[self.spec.name] if around.struck and self.active else GLANCE
+        takes = (
+            around.times.stop[self.spec.name] if around.struck and self.active and self._needs_time_to_stop else GLANCE
+        )
         limit = stop_limit(self._group)
         problem = f"stop did not end within {limit:g} s" if takes > limit else ""
         around.engine.appoint(min(takes, limit), self._stop_ends, operation, process, problem)
@@ -93,7 +99,7 @@ class StandIn(Service):
 
     def adopt(self) -> None:
         """It runs before the daemon does."""
-        self.active = self.begun = self._started_here = True
+        self.active = self.begun = self._started_here = self._needs_time_to_stop = True
         self.tell()
 
     def strike(self) -> None:
@@ -102,7 +108,7 @@ class StandIn(Service):
             return
         name, hardware = self.spec.name, self._around.hardware
         if name in hardware.damage.services_died or not hardware.service_works(name, self._node):
-            self._fails(mortal(self._group), "is dead")
+            self._fails(service_watcher(self._group), "the service is dead")
         if not self._has_its_disk():
             self._fails(disk_watcher(self._group), "can't be read")
         self.tell()
