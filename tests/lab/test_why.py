@@ -13,6 +13,7 @@ from collections.abc import Callable
 import pytest
 from clusters import insist, runs
 
+from hamgr.client import Client
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import VIP, node_address
 
@@ -98,7 +99,6 @@ class Night:
         deadline = time.monotonic() + 30
         while not re.search(first_sentence, (told := self.hamgr(node, "why", *what.split())).splitlines()[0]):
             assert time.monotonic() < deadline, told
-        print(f"$ hamgr why {what}\n{told}")
         return told
 
 
@@ -122,6 +122,8 @@ def test_accidents_of_nodes(night: Callable[..., Night]) -> None:
     assert f"{lost}  group-started" in it.hamgr(heir, "events", "--since", "yesterday", "--group", "web")
     it.boot_the_reserve()
     it.why(lost, "", f"because {lost} lost its power")
+    with Client(socket=lab.layout.admin_socket(lost)) as client:
+        assert [event.node for event in client.journal(group="web", kinds=["group-started"]).events] == [lost, heir]
 
     lab.node(it.owner).kill_daemon()
     lost, heir = it.taken_over()

@@ -143,17 +143,13 @@ def _nothing(subject: Subject, span: Span | None, journal: Journal, now: float) 
     about = f" of {''.join(subject)}" if subject != Subject() else ""
     if span is not None and span[0] > now:
         return f"{local_time(span[0])} has not come yet."
-    around = (
-        f" around {local_time(span[0])}"
-        if span and span[1] - span[0] <= 60
-        else f" on {day_of(span[0])}"
-        if span
-        else ""
-    )
-    begins = (
-        f" The record begins {when(journal.events[0].time, now)}." if journal.events and not journal.earlier else ""
-    )
-    return f"No incident{about} is on record{around}.{begins}"
+    around = ""
+    if span is not None:
+        around = f" around {local_time(span[0])}" if span[1] - span[0] <= 60 else f" on {day_of(span[0])}"
+    text = f"No incident{about} is on record{around}."
+    if journal.events and not journal.earlier:
+        text += f" The record begins {when(journal.events[0].time, now)}."
+    return text
 
 
 def _lines(story: Story, now: float) -> list[str]:

@@ -36,7 +36,9 @@ def why_silent(incident: Incident, node: str, events: Sequence[Event]) -> str:
         paused = re.search(r"did not run for (\d+) ms", event.text) if event.kind == "paused" else None
         if paused and (seconds := int(paused[1]) / 1000) >= facts.silence(dead) / 2:
             return f"hamgrd on {node} was frozen: it did not run for {lasting(seconds)}, as it told afterwards"
-    noticed = [event for event in own if event.kind in _NOTICING]
+    # A machine may outlive its switch by a moment, when both lose their power.
+    after = heard + facts.silence(dead) / 2 * (power == WAS_OFF)
+    noticed = [event for event in own if event.kind in _NOTICING and event.time > after]
     if any("deaf" in event.facts for event in noticed) and "deaf" not in dead.facts:
         return f"the links carried one way only: {node} still heard {others}, but {others} did not hear {node}"
     if "deaf" in dead.facts:

@@ -82,6 +82,14 @@ def test_a_node_that_an_earlier_attempt_may_have_switched_off_is_not_said_to_hav
     assert "lost its power" not in found_off("bmc-off-comes-late", "1")
 
 
+def test_a_node_that_saw_its_links_go_just_before_its_power_went_has_lost_its_power() -> None:
+    confirmed = {"text": f"b is off, confirmed: bmc: off, read back, {WAS_OFF}"}
+    events = [one for one in events_of("own-carrier-lost") if one.reporter == "a" or one.time < MIDNIGHT + 10.1]
+    assert "b still ran" in story(events).cause
+    events = [replace(one, **confirmed) if one.kind == "fence-confirmed" else one for one in events]
+    assert "lost its power" in story(events).cause
+
+
 @pytest.mark.parametrize(
     ("scenario", "clause"),
     [("power-off", "fenced"), ("bmc-refuses", "operator-said-so"), ("watchdog-without-fencing", "stopped-by-watchdog")],
