@@ -49,6 +49,7 @@ class Exchange:
         self._parcels = parcels
         self._calls: dict[str, Call] = {}
         self._jobs: dict[str, dict[str, asyncio.Task[tuple[bool, bytes]]]] = {}
+        self._closed = False
         self.heard = parcels.heard
 
     def serve(self, name: str, call: Call) -> None:
@@ -58,7 +59,7 @@ class Exchange:
         self._parcels.serve(TOPIC, self._asked)
 
     async def close(self) -> None:
-        self._calls.clear()
+        self._closed = True
         jobs = [job for jobs in self._jobs.values() for job in jobs.values()]
         for job in jobs:
             job.cancel()
@@ -121,6 +122,8 @@ class Exchange:
         except DAMAGED:
             return FAILED + f"{self._node} does not know this question: it runs another version of hamgr".encode()
         job = self._jobs.setdefault(peer, {}).get(number)
+        if self._closed:
+            return FAILED + f"hamgrd on {self._node} is ending".encode()
         if job is None and have:
             return FAILED + f"{self._node} has lost its answer".encode()
         if job is None:

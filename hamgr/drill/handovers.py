@@ -112,6 +112,7 @@ class Handovers:
             self._woken.clear()
             if self._ledger.now.serial and (peers := self._means.peers()) != offered:
                 offered = peers
+                await self._ledger.catch_up()
                 await self._ledger.offer()
             try:
                 await self._turn()
@@ -194,7 +195,7 @@ class Handovers:
         if why := self._immovable(group) or self._staying(group):
             return skipped(group, why)
         reasons = {
-            node: unproven(report, along, (home, node)) or _in_the_way(coordinator, group, along, node)
+            node: unproven(report, along, (home, node)) or in_the_way(coordinator, group, along, node)
             for node in candidates_of(self._config.spec, self._config.spec.group(group))
             if node != home
         }
@@ -253,8 +254,15 @@ def unproven(report: pb.DrillReport, groups: Collection[str], nodes: Collection[
     return ""
 
 
-def _in_the_way(coordinator: Coordinator, group: str, along: Collection[str], node: str) -> str:
-    """A drill drives no other group from its node, and leaves none of its own behind."""
+def in_the_way(coordinator: Coordinator, group: str, along: Collection[str], node: str) -> str:
+    """A drill drives no other group from its node, leaves none of its own behind, and has a way back."""
+    stopping = set(along)
+    for one in coordinator.spec.in_placing_order():
+        if one.name in stopping or stopping.intersection((*one.after, *one.together_with)):
+            stopping.add(one.name)
+            owner = coordinator.view.owner(one.name)
+            if owner and (unready := coordinator.members[owner].groups[one.name].unready):
+                return f"{one.name} could not start on {owner} again: {unready}"
     if why := kept_from(coordinator, node, [group]).get(group):
         return why
     for name, target in moved_with(coordinator, node, group).items():

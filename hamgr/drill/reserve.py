@@ -66,7 +66,7 @@ class ReserveProof:
         found = (*self._unready(group), *faults.values(), *(() if runs else old_data(wanted, me, own)))
         gap = ""
         if not own.listed:
-            gap = "the files were not compared"
+            gap = "the files were not compared" + (": those of another group hang" if own.untouched else "")
         elif first != me and theirs is None:
             gap = f"the files were not compared: {problems.get(first, f'{first} could not list its own')}"
         elif len(differing) > MOST_NAMED:

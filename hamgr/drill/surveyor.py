@@ -30,17 +30,19 @@ FETCHING = 600.0
 
 @dataclass(frozen=True, slots=True)
 class Findings:
-    """Of one group on this node, as in `hamgr.drill.survey.Survey.group`. hangs: what could not be read in time."""
+    """Of one group on this node, as in `hamgr.drill.survey.Survey.group`. hangs: what could not be read in time.
+    untouched: the reading hung in an earlier group."""
 
     files: Listing = field(default_factory=dict)
     too_much: str = ""
     ages: Mapping[str, float | None] = field(default_factory=dict)
     drbd: Mapping[str, Sequence[str]] = field(default_factory=dict)
     hangs: str = ""
+    untouched: bool = False
 
     @property
     def listed(self) -> bool:
-        return not self.too_much and not self.hangs
+        return not (self.too_much or self.hangs or self.untouched)
 
 
 class Surveyor:
@@ -61,9 +63,8 @@ class Surveyor:
     async def survey(self, key: Key, groups: Collection[str]) -> dict[str, Findings]:
         """Raises Unanswered."""
         async with self._turn:
-            hung = Findings(hangs="a file")
             if self._hung is not None and not self._hung.done():
-                return dict.fromkeys(groups, hung)
+                return _hung(groups, "a file")
             command = ["nice", "-n", "19", sys.executable, "-m", "hamgr.drill.survey"]
             job = await asyncio.to_thread(self._job, key, groups)
             try:
@@ -72,12 +73,12 @@ class Surveyor:
                 raise Unanswered(f"{self._node} could not read its files: {error}") from None
             self._hung = ended.left
         if ended.left is not None:
-            return dict.fromkeys(groups, hung)
+            return _hung(groups, "a file")
         try:
             found = json.loads(ended.stdout)
             done = {name: Findings(**one) for name, one in found["groups"].items()}
             if found["hangs"] or done.keys() == set(groups):
-                return {name: done.get(name) or Findings(hangs=found["hangs"]) for name in groups}
+                return done | _hung([name for name in groups if name not in done], found["hangs"])
         except DAMAGED:
             pass
         last = (ended.stderr.strip().splitlines() or ["it did not end in time"])[-1]
@@ -112,6 +113,11 @@ class Surveyor:
         wanted = {name: asdict(config.drill.groups.get(name, DrillGroupConfig())) for name in groups}
         derived = hmac.digest(key.secret, b"hamgr drill files", "sha256")
         return json.dumps({"key": derived.hex(), "patience": READING, "resources": resources, "groups": wanted})
+
+
+def _hung(groups: Collection[str], what: str) -> dict[str, Findings]:
+    """One mount is one fault, however many groups wait behind it."""
+    return {name: Findings(untouched=True) if at else Findings(hangs=what) for at, name in enumerate(groups)}
 
 
 def _packed(listings: Mapping[str, Listing]) -> bytes:

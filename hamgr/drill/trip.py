@@ -18,6 +18,7 @@ from hamgr.core.cluster import GroupState
 from hamgr.core.events import Verb
 from hamgr.core.node import Node
 from hamgr.core.reign.coordinator import Coordinator
+from hamgr.core.reign.forecast import kept_from
 from hamgr.drill.ledger import Journey
 from hamgr.drill.results import Fault, Outcome, skipped
 from hamgr.v1 import admin_pb2 as pb
@@ -28,8 +29,14 @@ WHO = "hamgr drill"
 LOOK = 0.05
 """Seconds between two looks at a group that is on its way."""
 
+SLOW_LOOK = 0.5
+"""The same, for a look that asks about all groups."""
+
 MARGIN = 30.0
 """Seconds beside the time-outs of the groups."""
+
+CATCHING_UP = 60.0
+"""Seconds for the home to become ready again: its copy of the data has just changed its role."""
 
 RECENT = 3600.0
 """Seconds after its planned end for which an interrupted hand-over still moves its group home."""
@@ -67,11 +74,12 @@ class Trip:
             await self._until(lambda: self._all_run_on(reserve) or self._is_over(reserve, failures), self._patience)
             await self._until(lambda: not self._all_run_on(reserve) or self._is_over(reserve, failures), self._stay)
             why = self._failed(reserve, failures)
+        await self._until(self._way_home_is_clear, CATCHING_UP, SLOW_LOOK)
         if left := await self._left_to_an_operator():
             return left
-        if self._in_maintenance():
+        if change := self._changed_plans():
             await self._release()
-            return skipped(group, f"a maintenance began meanwhile; {self._where()}")
+            return skipped(group, f"{change} meanwhile; {self._where()}")
         failures = self._failures(home)
         why_not_home, back = await self._move(home)
         if not why_not_home:
@@ -87,7 +95,8 @@ class Trip:
     async def finish(self) -> Outcome:
         """End a journey that another coordinator, or an earlier life of this one, has left open."""
         journey = self._journey
-        await self._until(lambda: not self._coordinator().rebalancing.hindrance(), self._patience)
+        await self._until(lambda: not self._coordinator().rebalancing.hindrance(), self._patience, SLOW_LOOK)
+        await self._until(self._way_home_is_clear, CATCHING_UP, SLOW_LOOK)
         if left := await self._left_to_an_operator():
             return left
         recent = abs(time.time() - journey.began) < self._stay + self._patience + RECENT
@@ -153,13 +162,13 @@ class Trip:
                 return skipped(group, f"{entry.who} ran `hamgr {entry.what}` meanwhile, so the drill left it alone")
         return None
 
-    async def _until(self, holds: Callable[[], bool], seconds: float) -> None:
+    async def _until(self, holds: Callable[[], bool], seconds: float, look: float = LOOK) -> None:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             self._coordinator()
             if holds():
                 return
-            await asyncio.sleep(LOOK)
+            await asyncio.sleep(look)
 
     def _coordinator(self) -> Coordinator:
         if self._reign is None or self._node.coordinator is not self._reign or self._node.condition.leaving:
@@ -176,6 +185,25 @@ class Trip:
     def _in_maintenance(self) -> bool:
         state = self._coordinator().draft.state
         return state.maintenance or self._journey.group in state.left_alone()
+
+    def _changed_plans(self) -> str:
+        """What an operator has done that goes before the drill."""
+        if self._in_maintenance():
+            return "a maintenance began"
+        for node in (self._journey.home, self._journey.reserve):
+            member = self._coordinator().members.get(node)
+            if self._coordinator().draft.state.part_of(node) is not None:
+                return f"a maintenance of {node} began"
+            if member is not None and member.report is not None and member.report.standby:
+                return f"{node} went on standby"
+        return ""
+
+    def _way_home_is_clear(self) -> bool:
+        """Or waiting would not clear it."""
+        journey, coordinator = self._journey, self._coordinator()
+        if journey.home not in coordinator.members or self._changed_plans():
+            return True
+        return not coordinator.view.silent() and not kept_from(coordinator, journey.home, [journey.group])
 
     def _is_held_on(self, node: str) -> bool:
         """The coordinator drops a hold when its node is lost, or when the group has failed there."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -19,10 +20,30 @@ from hamgr.lab.plan import VIP
 pytestmark = [pytest.mark.lab, pytest.mark.root]
 
 NOTE = '#!/bin/sh\necho "$HAMGR_REPORTER $HAMGR_EVENT $HAMGR_TEXT" >>@LAB@/told\n'
+COPY = """#!/bin/sh
+cd @HERE@
+case $1 in
+  meta-data) echo '<resource-agent name="copy"><actions><action name="promote"/><action name="demote"/></actions>
+    </resource-agent>' ;;
+  start | demote) echo 0 >role ;;
+  promote) echo 8 >role ;;
+  stop) rm -f role ;;
+  monitor) [ -e role ] || exit 7
+    if [ -e behind ]; then crm_master -v -1; else crm_master -v 5; fi
+    exit $(cat role) ;;
+esac
+"""
+"""A promotable agent, whose data is old while the file `behind` is there."""
 GROUPS = f"""
 [group.web]
 auto_failback = false
 restarts = 0
+[[group.web.resource]]
+kind = "ocf"
+agent = "ocf:own:copy"
+ocf_root = "@LAB@/ocf"
+promotable = true
+monitor_interval = "1s"
 [[group.web.resource]]
 kind = "vip"
 address = "{VIP}/24"
@@ -35,7 +56,7 @@ start_timeout = "90s"
 [alert.ops]
 program = "@LAB@/note"
 [drill]
-start_delay = "1s"
+start_delay = "3s"
 link_time = "2s"
 stay = "200ms"
 window = "@WINDOW@"
@@ -46,6 +67,7 @@ fresh = {{ "@HERE@/synced" = "1h" }}
 handover = true
 """
 BOOT = """cd $HERE
+rm -f role up
 [ ! -e service ] || exit 0
 cat >service <<X
 #!/bin/sh
@@ -131,7 +153,7 @@ def half_way(lab: Lab, asked: str) -> Iterator[None]:
 @pytest.mark.timeout(400)
 def test_the_drills_find_what_was_planted_and_a_hand_over_always_comes_to_an_end(lab: Callable[..., Lab]) -> None:
     groups = GROUPS.replace("@WINDOW@", open_window())
-    cluster = lab(**ORDINARY, groups=groups, boot=BOOT, scripts={"note": NOTE})
+    cluster = lab(**ORDINARY, groups=groups, boot=BOOT, scripts={"note": NOTE, "ocf/resource.d/own/copy": COPY})
     with watched(cluster):
         the_calendar_proves_all_and_hands_over(cluster)
     with watched(cluster) as client:
@@ -143,6 +165,7 @@ def test_the_drills_find_what_was_planted_and_a_hand_over_always_comes_to_an_end
         a_reserve_that_fails_sends_the_group_home(cluster)
         an_operators_hold_stays(cluster)
         the_next_coordinator_finishes(cluster)
+    assert [node for node in "ab" if "fault of hamgr" in cluster.node(node).log()] == []
 
 
 def the_calendar_proves_all_and_hands_over(lab: Lab) -> None:
@@ -151,13 +174,16 @@ def the_calendar_proves_all_and_hands_over(lab: Lab) -> None:
     rows = results(lab, "b")
     assert {row["proof"] for row in rows} == {"fence", "reserve", "links", "arbiter", "handover"}
     assert all(row["time"] < time.time() < row["due"] for row in rows if row["proof"] != "fence")
-    assert "web went from a to b and back; the outage was " in rows[-1]["text"]
+    home, held = web(lab, "b")  # the node whose agent was ready first
+    (reserve,) = {"a", "b"} - {home}
+    assert f"web went from {home} to {reserve} and back; the outage was " in rows[-1]["text"]
     there, back, release = moves(lab)
-    assert there.startswith("takeover web --node b: web runs on b after ")
-    assert back.startswith("takeover web --node a: web runs on a after ")
+    assert there.startswith(f"takeover web --node {reserve}: web runs on {reserve} after ")
+    assert back.startswith(f"takeover web --node {home}: web runs on {home} after ")
     assert release.startswith("release web")
-    assert web(lab, "b") == ("a", "")
-    assert told(lab, "drill-") == []
+    assert (held, told(lab, "drill-")) == ("", [])
+    insist(lab, "a", "takeover", "web", "--node", "a")
+    insist(lab, "a", "release", "web")
 
 
 def planted_faults_are_told_once_and_again_when_mended(lab: Lab) -> None:
@@ -166,6 +192,8 @@ def planted_faults_are_told_once_and_again_when_mended(lab: Lab) -> None:
     (b / "site" / "index.html").rename(b / "index.html")
     (b / "bin" / "webd").rename(b / "webd")
     os.utime(b / "synced", (0, time.time() - 3 * 3600))
+    (b / "behind").touch()
+    lab.wait(lambda: "may be older" in str(lab.status("a")["groups"]), 30, "the agent to find its data old")
     lab.cut("b", "ha")
     lab.cut("b", "mgmt")
     lab.bmc("b").hang()
@@ -179,6 +207,7 @@ def planted_faults_are_told_once_and_again_when_mended(lab: Lab) -> None:
             "exclude in [drill.group.web]",
         ),
         ("b drill-failed", "synced on b is 3 hours old, allowed 1h", "Mend the job that copies the data to b"),
+        ("b drill-failed", "its data here may be older", "connect it and let it catch up"),
         ("a drill-failed", "a did not hear b on ha", "Check the cables, switch ports and firewalls of link ha"),
         ("b drill-failed", "b did not hear a on ha", "Check the cables, switch ports and firewalls of link ha"),
         ("b drill-failed", "b does not reach the arbiter", "firewalls from b to 10.77.9.10 port 5410"),
@@ -201,6 +230,8 @@ def planted_faults_are_told_once_and_again_when_mended(lab: Lab) -> None:
     (b / "index.html").rename(b / "site" / "index.html")
     (b / "webd").rename(b / "bin" / "webd")
     (b / "synced").touch()
+    (b / "behind").unlink()
+    lab.wait(lambda: "may be older" not in str(lab.status("a")["groups"]), 30, "the agent to find its data fresh")
     assert hamgr(lab, "b", "drill", "run", "reserve").returncode == 0
     for mended in (
         "b drill-ok drill reserve",
@@ -209,7 +240,7 @@ def planted_faults_are_told_once_and_again_when_mended(lab: Lab) -> None:
         "drill-ok drill arb",
     ):
         arrives(lab, mended)
-    assert len(told(lab, "drill-failed")) == 5
+    assert len(told(lab, "drill-failed")) == 6
 
 
 def a_reserve_that_fails_sends_the_group_home(lab: Lab) -> None:
@@ -238,13 +269,21 @@ def an_operators_hold_stays(lab: Lab) -> None:
     assert "an operator holds web on a" in hamgr(lab, "a", "drill", "run", "handover", "--yes").stdout
     assert web(lab, "b") == ("a", "a")
     insist(lab, "a", "release", "web")
+    insist(lab, "a", "maintenance", "on", "--group", "web")
+    assert "but group web is in maintenance" in hamgr(lab, "b", "drill", "run", "handover", "--yes").stderr
+    insist(lab, "a", "maintenance", "off", "--group", "web")
 
 
 def the_next_coordinator_finishes(lab: Lab) -> None:
     def of_links() -> list[tuple[float, float]]:
         return [(row["time"], row["due"]) for row in results(lab, "b") if (row["proof"], row["node"]) == ("links", "a")]
 
-    assert lab.status("b")["coordinator"] == "a"
+    if lab.status("b")["coordinator"] == "b":
+        lab.node("b").kill_daemon(signal.SIGTERM)
+        lab.wait(lambda: not lab.layout.daemon_pid("b").exists(), 30, "b to leave")
+        lab.wait(lambda: lab.status("a")["coordinator"] == "a", 30, "a to lead")
+        lab.node("b").start_daemon()
+        lab.wait(lambda: hamgr(lab, "b", "drill", "run", "reserve").returncode == 0, 60, "b to be a reserve again")
     with half_way(lab, "b"):
         before = of_links()
         lab.node("a").power_off()

@@ -12,7 +12,7 @@ from hamgr.cli.drill.table import in_order, lines
 from hamgr.cli.invocation import DONE, FAILED, USAGE, WrongUsage, client_for, tell_refusal
 from hamgr.client import Client, NotAllowed, Refused
 from hamgr.config import proofs
-from hamgr.config.proofs import HANDOVER, HARMLESS, PASSED, PENDING, PROOFS, RESERVE, RUNNING, SKIPPED
+from hamgr.config.proofs import HANDOVER, HARMLESS, PASSED, PENDING, PROOFS, RESERVE, RUNNING
 from hamgr.machine.text import spelled
 from hamgr.machine.typed_name import confirms
 from hamgr.machine.words import first_few
@@ -75,11 +75,10 @@ def _run(args: argparse.Namespace, client: Client, groups: Sequence[str]) -> int
         if row.proof != HANDOVER or (row.result != PENDING and (row.subject, row.time) not in before)
     ]
     code = _show(args, rows, report)
-    results = {row.result for row in rows if row.proof == HANDOVER}
+    results = {row.result for row in rows if row.proof == HANDOVER or not moves}
     if moves and not results:
         print("hamgr drill: no group was handed over, because the coordinator changed", file=sys.stderr)
-    unproven = report.problems or (moves and results != {PASSED}) or any(row.result == SKIPPED for row in rows)
-    return FAILED if unproven else code
+    return FAILED if report.problems or results - {PASSED} or (moves and not results) else code
 
 
 def _confirmed(client: Client, groups: Sequence[str]) -> bool:

@@ -12,6 +12,8 @@ from wholenodes import Cluster
 from hamgr.core.cluster import GroupSpec
 from hamgr.core.effects import Reply
 from hamgr.core.events import GroupUnready, OperatorAsked, Verb
+from hamgr.core.placing.capacity import bundles
+from hamgr.drill.handovers import in_the_way
 
 NAMES = ("db", "web", "mail")
 REQUESTS = itertools.count(1)
@@ -116,3 +118,23 @@ def test_where_every_group_has_a_reserve_all_goes_on_when_a_node_dies(
     stopped = [name for name, there in owners(cluster).items() if before[name] == [node] and not there]
     single = [spec.name for spec in specs if len(spec.nodes) == 1]
     assert stopped == [name for name in NAMES if before[name] == [node] and (name in alone or name in single)]
+
+
+@settings(max_examples=40, deadline=None)
+@given(groups(), memory, unready, some.sampled_from("abc"), some.sampled_from(NAMES))
+def test_a_hand_over_that_a_drill_allows_moves_no_other_group_and_leaves_all_as_it_was(
+    specs: tuple[GroupSpec, ...], memory: dict[str, int], unready: set[tuple[str, str]], node: str, group: str
+) -> None:
+    cluster = begun(specs, memory, unready)
+    before = owners(cluster)
+    leader = next(one for one in cluster.nodes.values() if one.coordinator is not None)
+    along = [name for name in bundles(leader.spec)[group].names if before[name]]
+    if before[group] in ([], [node]) or leader.spec.group(group).together_with:
+        return
+    if in_the_way(leader.coordinator, group, along, node):
+        return
+    assert ask(cluster, Verb.TAKEOVER, node, group).done
+    assert owners(cluster) == before | {name: [node] for name in along}
+    assert ask(cluster, Verb.TAKEOVER, before[group][0], group).done
+    assert ask(cluster, Verb.RELEASE, "", group).done
+    assert owners(cluster) == before
