@@ -1,6 +1,6 @@
 """What the recording for `hamgr replay` costs: CPU time, bytes a day, and how long it holds the loop.
 
-    python bench/replay.py [--seconds 30] [--timing default,200ms,50ms] [--json]
+    python bench/replay.py [--seconds 20] [--rounds 3] [--timing default,200ms,50ms] [--json]
 
 For each timing, two labs (docs/lab.md) run side by side, each a pair with an arbiter. Only one of them records.
 The cost is the difference of their CPU times, all threads together. Then a simulated cluster of 16 nodes and 200 groups
@@ -25,6 +25,8 @@ from hamgr.core.cluster import ClusterSpec, GroupSpec, NodeSpec, Placement, Timi
 from hamgr.core.node import Node
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import Fencing, Options
+from hamgr.replay.player import play
+from hamgr.replay.reading import segments
 from hamgr.replay.shelf import FOLDER
 from hamgr.replay.tape import Tape
 from hamgr.replay.witness import Witness
@@ -47,18 +49,24 @@ def _lab(keepalive: str, links: tuple[str, ...], megabytes: int) -> Lab:
     return Lab(Options(keepalive=keepalive, links=links, fencing=Fencing.NULL, cluster=events, **times))
 
 
-def _cpu(lab: Lab) -> float:
-    """Seconds of one daemon, by the scheduler's own count of nanoseconds."""
-    nanoseconds = 0
-    for node in "ab":
-        pid = lab.layout.daemon_pid(node).read_text().strip()
-        tasks = lab.node(node).exec(["sh", "-c", f"cat /proc/{pid}/task/*/schedstat"]).stdout
-        nanoseconds += sum(int(task.split()[0]) for task in tasks.splitlines())
-    return nanoseconds / 2e9
+def _cpu(lab: Lab, node: str) -> tuple[float, float]:
+    """The daemon's seconds, by the scheduler's own count of nanoseconds; and the time of that look."""
+    pid = lab.layout.daemon_pid(node).read_text().strip()
+    uptime, *tasks = (
+        lab.node(node).exec(["sh", "-c", f"cat /proc/uptime /proc/{pid}/task/*/schedstat"]).stdout.splitlines()
+    )
+    return sum(int(task.split()[0]) for task in tasks) / 1e9, float(uptime.split()[0])
 
 
 def _bytes(lab: Lab) -> float:
     return sum(file.stat().st_size for node in "ab" for file in lab.layout.disk(node).glob(f"state/{FOLDER}/*")) / 2
+
+
+def _replayed(lab: Lab) -> float:
+    """Seconds of CPU time that the replay of one second takes."""
+    began = time.process_time()
+    times = [played.step.now for segment in segments(lab.layout.disk("a") / "state") for played in play(segment)]
+    return (time.process_time() - began) / (times[-1] - times[0])
 
 
 def cost(keepalive: str, links: tuple[str, ...], seconds: float) -> dict[str, float]:
@@ -66,17 +74,23 @@ def cost(keepalive: str, links: tuple[str, ...], seconds: float) -> dict[str, fl
     with _lab(keepalive, links, megabytes) as recording, _lab(keepalive, links, 0) as plain:
         for lab in (recording, plain):
             lab.wait_for_owner("a", 60)
-        time.sleep(5)
-        before = _cpu(recording), _cpu(plain), _bytes(recording)
+        time.sleep(4)
+        daemons = [(lab, node) for lab in (recording, plain) for node in "ab"]
+        before = [_cpu(*daemon) for daemon in daemons]
+        had = _bytes(recording)
         time.sleep(seconds)
-        after = _cpu(recording), _cpu(plain), _bytes(recording)
-    with_it, without, written = ((late - early) / seconds for early, late in zip(before, after, strict=True))
+        written = (_bytes(recording) - had) / seconds
+        after = [_cpu(*daemon) for daemon in daemons]
+        replayed = _replayed(recording)
+    shares = [100 * (late[0] - early[0]) / (late[1] - early[1]) for early, late in zip(before, after, strict=True)]
+    with_it, without = statistics.mean(shares[:2]), statistics.mean(shares[2:])
     return {
-        "with": 100 * with_it,
-        "without": 100 * without,
-        "cost": 100 * (with_it - without),
+        "with": with_it,
+        "without": without,
+        "cost": with_it - without,
         "mb_a_day": written * 86400 / 2**20,
         "hours": (megabytes << 20) / written / 3600,
+        "replay_seconds": (megabytes << 20) / written * replayed,
     }
 
 
@@ -127,19 +141,23 @@ def holds() -> dict[str, float]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=30.0)
+    parser.add_argument("--seconds", type=float, default=20.0)
+    parser.add_argument("--rounds", type=int, default=3, help="with new labs each; the median counts")
     parser.add_argument("--timing", default=",".join(TIMINGS))
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
     costs = {}
     for name in filter(None, options.timing.split(",")):
         keepalive, links = TIMINGS[name]
-        found = costs[name] = cost(keepalive, links, options.seconds)
+        rounds = [cost(keepalive, links, options.seconds) for _ in range(options.rounds)]
+        found = costs[name] = {key: statistics.median(one[key] for one in rounds) for key in rounds[0]}
+        each = ", ".join(f"{one['cost']:.2f}" for one in rounds)
         if not options.json:
             print(
                 f"keepalive {keepalive}, {len(links)} links: {found['with']:.2f} % of a core with,"
-                f" {found['without']:.2f} % without: it costs {found['cost']:.2f} %; {found['mb_a_day']:.0f} MB a day,"
-                f" so the default holds {found['hours']:.1f} hours",
+                f" {found['without']:.2f} % without: it costs {found['cost']:.2f} % ({each});"
+                f" {found['mb_a_day']:.0f} MB a day, so the default holds {found['hours']:.1f} hours,"
+                f" which replay in {found['replay_seconds']:.0f} s",
                 flush=True,
             )
     held = holds()

@@ -81,6 +81,11 @@ def steps_of(segment: Segment) -> Iterator[Step]:
         yield from found
 
 
+def has_decisions(segment: Segment) -> bool:
+    """Without parsing it: of all effects, a step holds only the decisions."""
+    return any(b'["effects.' in line or b'["raised"' in line for line in segment.steps)
+
+
 def overlaps(segment: Segment, since: float, until: float) -> bool:
     """Whether it may have steps between these times of day. The clock may have been set at any line."""
     for line in segment.steps:

@@ -21,7 +21,7 @@ from hamgr.machine.terminal import reader_is_gone
 from hamgr.machine.words import local_time
 from hamgr.replay.classes import CORE
 from hamgr.replay.packing import Head
-from hamgr.replay.player import Unfit, Verdict, overlaps, play
+from hamgr.replay.player import Unfit, Verdict, has_decisions, overlaps, play
 from hamgr.replay.reading import Segment, Unusable, segments
 from hamgr.replay.shelf import FOLDER
 
@@ -38,7 +38,7 @@ def replay(args: argparse.Namespace) -> int:
     try:
         if args.save:
             return save(args, source)
-        return _Replay(source, (Json if args.json else Text)(args.steps)).run()
+        return _Replay(source, (Json if args.json else Text)(args.steps), args.all or args.steps).run()
     except Unusable as error:
         raise WrongUsage(str(error)) from None
 
@@ -88,15 +88,15 @@ class _Source:
 
 
 class _Replay:
-    def __init__(self, source: _Source, shown: Text | Json) -> None:
-        self._source, self._shown = source, shown
+    def __init__(self, source: _Source, shown: Text | Json, also_idle: bool) -> None:
+        self._source, self._shown, self._also_idle = source, shown, also_idle
         self._tally = Tally()
         self._reached = ("", 0, 0)
         """The node, its life, and the number of the last step that was played."""
 
     def run(self) -> int:
         try:
-            for head, segment in self._source:
+            for head, segment in self._chosen():
                 self._play(head, segment)
                 if reader_is_gone():
                     return INTERRUPTED
@@ -109,6 +109,17 @@ class _Replay:
             raise
         self._shown.end(self._tally, self._source.warnings)
         return FAILED if self._tally.difference else DONE
+
+    def _chosen(self) -> Iterator[tuple[Head, Segment]]:
+        """Idle days would take minutes, and show nothing. The last segment tells where the recording ends."""
+        last = None
+        for head, segment in self._source:
+            self._tally.idle += last is not None
+            last = None if self._also_idle or has_decisions(segment) else (head, segment)
+            if last is None:
+                yield head, segment
+        if last is not None:
+            yield last
 
     def _play(self, head: Head, segment: Segment) -> None:
         if head.core != CORE:

@@ -12,6 +12,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--since", default="", metavar="TIME", help='an age such as 2h or 7d, or "2026-03-01 14:30"')
     parser.add_argument("--until", default="", metavar="TIME", help="like --since, for the end")
     what = parser.add_mutually_exclusive_group().add_argument
+    what("--all", action="store_true", help="also replay the idle hours, in which nothing was decided")
     what("--steps", action="store_true", help="show every event with its effects, not only the decisions")
     text = "replay nothing, but write the recording into a new file for a bug report, without secrets"
     what("--save", type=Path, metavar="NEW", help=text)

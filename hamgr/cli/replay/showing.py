@@ -20,9 +20,10 @@ from hamgr.replay.values import Raised
 
 @dataclass(slots=True)
 class Tally:
-    """first, last: times of day."""
+    """first, last: times of day. idle: segments without a decision that were left out."""
 
     steps: int = 0
+    idle: int = 0
     reworded: int = 0
     raised: int = 0
     first: float = 0.0
@@ -68,6 +69,8 @@ class Text:
         left_out = ", in what could be replayed; see the warnings" if warnings else ""
         span = f"from {local_time(tally.first)} to {local_time(tally.last)}"
         print(f"the same decisions in {counted(tally.steps, 'step')} {span}{left_out}")
+        if tally.idle:
+            print(f"{counted(tally.idle, 'idle segment')} left out; --all replays those too.")
         if tally.raised:
             print(f"The core raised the recorded exception again, in {counted(tally.raised, 'step')}.")
         if tally.reworded:
@@ -112,8 +115,9 @@ class Json:
         if tally.difference is not None:
             head, played = tally.difference
             difference = _plain(head, played) | {"recorded": list(map(brief, played.step.decisions))}
-        counts = {"replayed": tally.steps, "reworded": tally.reworded, "from": tally.first, "to": tally.last}
-        self._close({"same": difference is None, "difference": difference, **counts, "warnings": warnings})
+        counts = {"replayed": tally.steps, "reworded": tally.reworded, "idle_segments": tally.idle}
+        span = {"from": tally.first, "to": tally.last}
+        self._close({"same": difference is None, "difference": difference, **counts, **span, "warnings": warnings})
 
     def give_up(self, error: str) -> None:
         self._close({"same": None, "error": error})

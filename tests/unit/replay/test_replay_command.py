@@ -105,11 +105,18 @@ def replay(tmp_path: Path, capsys) -> Callable[..., tuple[int, str, str]]:
 
 
 def test_a_failover_is_decided_the_same_again(replay) -> None:
-    code, out, _ = replay(failover())
+    code, out, _ = replay(failover(), "--all")
     assert code == 0
     assert out.startswith("-- b of cluster pair: hamgrd's start number 1, from its start\n")
     assert out.count("\n-- ") == 0, "the segments join without a gap"
     assert re.search(r"(?s)node-dead: a is dead.*-> fence a, level 1.*-> start web.*\nthe same decisions in \d+", out)
+
+
+def test_idle_segments_are_left_out_but_no_decision(replay) -> None:
+    usual, whole = (json.loads(replay(failover(), "--json", *words)[1]) for words in ([], ["--all"]))
+    assert usual["idle_segments"] > whole["idle_segments"] == 0
+    assert usual["replayed"] < whole["replayed"]
+    assert (usual["steps"], usual["to"]) == (whole["steps"], whole["to"])
 
 
 def test_a_recording_without_its_beginning_is_replayed_from_a_checkpoint(replay) -> None:
@@ -184,7 +191,7 @@ def test_a_saved_recording_has_no_secrets_and_replays_the_same(replay, tmp_path:
 
 
 def steps_in(replay, data: bytes, warning: str) -> int:
-    code, out, err = replay(data, "--json")
+    code, out, err = replay(data, "--json", "--all")
     assert (code, warning in err) == (0, True), err
     return json.loads(out)["replayed"]
 
