@@ -106,9 +106,9 @@ def _result(node: Node, step: Step) -> Result:
 
 
 def _verdict(step: Step, result: Result, check: int | None) -> Verdict:
+    decisions = decisions_in(result)
     if check != step.check:
         return Verdict.DIFFERS
-    decisions = decisions_in(result)
     if not decisions and not step.decisions:
         return Verdict.SAME
     recorded, played = encode(step.decisions), encode(decisions)

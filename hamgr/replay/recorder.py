@@ -36,6 +36,9 @@ SOON = 0.1
 BATCH, MOST_STEPS = 200, 20_000
 """Steps in memory: so many are written soon, and with so many the recording has failed to keep up."""
 
+PIECES = 16
+"""So many go to the thread at once: each turn costs a write, and packs worse."""
+
 SEGMENT_PER_MB, SHORTEST_SEGMENT, LONGEST_SEGMENT = 256 << 10, 2 << 20, 8 << 20
 """Bytes, unpacked. They pack to less than a tenth, so the room holds about fifty segments."""
 
@@ -133,7 +136,7 @@ class Recorder:
         self._wanted.clear()
         while tape.has_more:
             await self._for_pieces.run(lambda: self._encode(tape))
-            if not tape.has_more or len(self._pieces) >= 16:
+            if not tape.has_more or len(self._pieces) >= PIECES:
                 keeper.keep(self._pieces)
                 self._pieces = []
             if tape.is_full:

@@ -23,6 +23,9 @@ from hamgr.replay.witness import ROUTINE, Result, Witness
 PIECE = 8192
 """Bytes that are encoded in one go, in about half a millisecond."""
 
+EFFECT = 200
+"""About the bytes of an effect. They are encoded for the check, though they are not kept."""
+
 _GRAVE_EFFECTS = (Fence, SelfFence, StartGroup, StopGroup, Fault, Exit, Exception)
 _GRAVE_KINDS = (Kind.NODE_DEAD, Kind.NODE_FENCED, Kind.QUORUM_LOST, Kind.GROUP_FAILED, Kind.SPLIT_BRAIN)
 
@@ -119,17 +122,12 @@ class Tape:
                 if decisions := decisions_in(result):
                     step.append(decisions)
                     worth = max(worth, *map(_worth, decisions))
-                size += _sent(result)
+                size += 0 if isinstance(result, Exception) else EFFECT * len(result)
             found.append(encode(step))
             size += len(found[-1])
             self._bytes += len(found[-1])
             self._steps += 1
         return Piece(line(STEPS, b"[%s]" % b",".join(found)), worth)
-
-
-def _sent(result: Result) -> int:
-    """About the bytes that its check took."""
-    return 0 if isinstance(result, Exception) else 200 * len(result)
 
 
 def _worth(decision: object) -> Worth:

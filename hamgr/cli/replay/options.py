@@ -9,7 +9,8 @@ from pathlib import Path
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     text = "a file from --save, or a node's state directory (default: this node's own recording)"
     parser.add_argument("file", nargs="?", type=Path, metavar="FILE", help=text)
-    parser.add_argument("--since", default="", metavar="TIME", help='an age such as 2h or 7d, or "2026-03-01 14:30"')
+    text = 'an age such as 2h or 7d, or a time such as 03:14, yesterday or "2026-03-01 14:30"'
+    parser.add_argument("--since", default="", metavar="TIME", help=text)
     parser.add_argument("--until", default="", metavar="TIME", help="like --since, for the end")
     what = parser.add_mutually_exclusive_group().add_argument
     what("--all", action="store_true", help="also replay the idle hours, in which nothing was decided")
