@@ -198,7 +198,7 @@ def test_accidents_of_services(night: Callable[..., Night]) -> None:
 
     lab.unplug("a", "lan")
     it.taken_over()
-    it.why("b", "web", "^web moved from a to b .* because the health of a fell: .*(carrier|gateway)")
+    it.why("b", "web", "^web moved from a to b .* because a was less healthy than b: .*(carrier|gateway)")
     lab.plug("a", "lan")
     lab.wait(lambda: "is 1:" in it.hamgr("b", "events", "--kind", "health", "--last", "1"), 60, "a to be healthy")
 

@@ -87,7 +87,7 @@ def _cause(incident: Incident, subject: Subject, outages: dict[str, Outage], eve
         case Trigger.RESTART:
             return _of_restart(incident)
         case Trigger.FAILURE if "during" in opener.facts:
-            return _failure(opener, it=len(outages) == 1)
+            return _failure(opener, outages)
         case Trigger.FENCE if "operator" in opener.facts and opener.kind == "fence-asked":
             return _ordered(opener, events, f"fence {node}") or f"{opener.facts['operator']} ordered `fence {node}`"
         case Trigger.FENCE:
@@ -98,7 +98,7 @@ def _cause(incident: Incident, subject: Subject, outages: dict[str, Outage], eve
             order = order_behind(opener, events, f"leave {node}")
             return f"hamgrd on {node} was told to stop" + (f" ({order.facts['who']})" if order else "")
         case Trigger.MOVE:
-            return _of_move(outages[subject.group].opener if subject.group else opener, events)
+            return _of_move(outages[subject.group].opener if subject.group in outages else opener, events)
         case Trigger.STOP:
             waits = [event.text.partition(" ")[2] for event in incident.of("takeover-waits")]
             return re.sub("^waits", "it waits", waits[0]) if waits else opener.facts.get("reason", opener.text)
@@ -114,14 +114,12 @@ def _ordered(event: Event, events: Sequence[Event], *beginnings: str) -> str:
     return f"{order.facts['who']} ordered `{order.facts['what']}`" if order else ""
 
 
-def _failure(event: Event, it: bool) -> str:
-    """it: the sentence has named the group already."""
-    group = "it" if it else event.group
-    start = "its start" if it else f"the start of {group}"
-    what = {"start": f"{start} failed", "stop": f"{group} could not be stopped"}.get(
-        event.facts["during"], f"{group} failed"
-    )
-    return f"{what} on {event.node}: {facts.said(event)}"
+def _failure(event: Event, outages: dict[str, Outage]) -> str:
+    """outages: those that the sentence has named already."""
+    group = "it" if list(outages) == [event.group] else event.group
+    start = "its start" if group != event.group else f"the start of {group}"
+    words = {"start": f"{start} failed", "stop": f"{group} could not be stopped"}
+    return f"{words.get(event.facts['during'], f'{group} failed')} on {event.node}: {facts.said(event)}"
 
 
 def _of_silence(incident: Incident, subject: Subject, outages: dict[str, Outage], events: Sequence[Event]) -> str:
@@ -174,12 +172,10 @@ def _of_move(request: Event, events: Sequence[Event]) -> str:
         case "rebalance":
             return _ordered(request, events, f"rebalance {request.group}") or why
         case "health":
-            scores = [one for one in events if one.kind == "health" and one.time <= request.time + 0.1]
-            scores = [one for one in scores if one.group in ("", request.group)]
-            last = next((one for one in scores[::-1] if one.node in (request.node, request.facts.get("target"))), None)
-            if last is not None:
-                how = "fell" if last.node == request.node else "rose"
-                return f"the health of {last.node} {how}: {last.text.partition(': ')[2]}"
+            scores = (one for one in events if (one.kind, one.node) == ("health", request.node))
+            if known := [one for one in scores if one.group in ("", request.group) and one.time <= request.time]:
+                detail = known[-1].text.partition(": ")[2]
+                return f"{request.node} was less healthy than {request.facts['target']}: {detail}"
         case "failback" | "placement":
             if order := _ordered(request, events, f"release {request.group}"):
                 return f"{order}, and {why}"
@@ -191,9 +187,10 @@ def _hindrances(incident: Incident, outages: dict[str, Outage], cause: str) -> s
     found: dict[str, str] = {}
     for event in incident.events[1:]:
         during = event.facts.get("during", "")
-        if event.kind == "group-failed" and event.group in outages and during:
+        # A stop that fails costs the node, and with it the other groups.
+        if event.kind == "group-failed" and during and (event.group in outages or during == "stop"):
             if (during, event.node) != (incident.opener.facts.get("during"), incident.opener.node):
-                found.setdefault(during, _failure(event, it=len(outages) == 1))
+                found.setdefault(during, _failure(event, outages))
         elif event.kind == "fence-failed":
             found.setdefault("fence", f"the fencing of {event.node} failed: {facts.said(event)}")
         elif event.kind in ("fence-limited", "takeover-asked"):

@@ -13,6 +13,9 @@ from hamgr.machine.words import WAS_OFF, WAS_ON, lasting, listed
 PROMPT = 60.0
 """Seconds. A fence device that is asked later does not tell how the node was when it fell silent."""
 
+TRANSIT = 0.05
+"""Seconds. A node may notice a pulled cable while its last heartbeat is still on the way."""
+
 _STILL_ON = ("still reads on", "its status says on")
 """In the text of a fence that failed."""
 
@@ -37,7 +40,7 @@ def why_silent(incident: Incident, node: str, events: Sequence[Event]) -> str:
         if paused and (seconds := int(paused[1]) / 1000) >= facts.silence(dead) / 2:
             return f"hamgrd on {node} was frozen: it did not run for {lasting(seconds)}, as it told afterwards"
     # A machine may outlive its switch by a moment, when both lose their power.
-    after = heard + facts.silence(dead) / 2 * (power == WAS_OFF)
+    after = heard + facts.silence(dead) / 2 if power == WAS_OFF else 0.0
     noticed = [event for event in own if event.kind in _NOTICING and event.time > after]
     if any("deaf" in event.facts for event in noticed) and "deaf" not in dead.facts:
         return f"the links carried one way only: {node} still heard {others}, but {others} did not hear {node}"
@@ -79,7 +82,7 @@ def _told_meanwhile(incident: Incident, node: str, heard: float, events: Sequenc
     end = next((event.time for event in incident.of(*OFF, "node-up", node=node)), float("inf"))
     own = []
     for event in events:
-        if event.reporter == node and event.time > heard:
+        if event.reporter == node and event.time > heard - TRANSIT:
             # It tells of a pause when it is heard again.
             if event.kind == "started" or event.time > end + (event.kind == "paused"):
                 break

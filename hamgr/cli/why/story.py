@@ -22,18 +22,7 @@ _NOISE = {
     *("started", "link-up", "vote-asked", "view", "voters", "node-fenced", "ip-request-resp", "ready", "disk-ok"),
     *("fence-device-ok", "node-suspected", "arbiter-up", "not-ready", "node-up", "came-back", "rebalance"),
 }
-_FOREBODING = {
-    "link-down",
-    "health",
-    "arbiter-lost",
-    "paused",
-    "late",
-    "warning",
-    "disk-failed",
-    "config",
-    ORDER,
-    CLOCK_SET,
-}
+_FOREBODING = {ORDER, CLOCK_SET, "link-down", "health", "arbiter-lost", "paused", "late", "warning", "disk-failed"}
 
 _CLAUSES = {
     "stopped-there": "reported that the group is stopped there",
@@ -107,16 +96,8 @@ def _once_each(events: Sequence[Event]) -> Iterator[Event]:
     same: dict[tuple[str, ...], list[Event]] = {}
     for event in events:
         words = event.text if event.kind in (ORDER, "health") else re.sub(r"(?<![\w.-])\d[\d.]*", "", event.text)
-        same.setdefault(
-            (
-                event.kind,
-                event.node,
-                event.group,
-                words,
-                *event.facts.get("epoch", "").split()[: event.kind == "coordinator"],
-            ),
-            [],
-        ).append(event)
+        epoch = event.facts.get("epoch", "") if event.kind == "coordinator" else ""
+        same.setdefault((event.kind, event.node, event.group, words, epoch), []).append(event)
     for first, *rest in same.values():
         again = [event for event in rest if event.reporter == first.reporter]
         often = f" ({len(again) + 1} times, until {time_of(again[-1].time)[:8]})" if again else ""

@@ -42,6 +42,7 @@ def steps(told: Story) -> str:
         ("chain-of-three", Subject(node="c"), "all links from c to a were cut"),
         ("site-lost", Subject(group="mail"), "^mail moved from n2 to s2 .* on n2 "),
         ("bmc-refuses", WEB, "; then the fencing of a failed: the device refused"),
+        ("gateway-lost-on-one-node", ANY, "because a was less healthy than b: "),
         ("clean-leave", WEB, "because hamgrd on a was told to stop"),
         ("daemon-restarted", ANY, "hamgrd on a was started again before the others missed it"),
         ("quorum-lost-in-order", WEB, "^web went down .* a lost its quorum: it no longer heard b or the arbiter"),
@@ -85,6 +86,7 @@ def test_a_node_that_an_earlier_attempt_may_have_switched_off_is_not_said_to_hav
 def test_a_node_that_saw_its_links_go_just_before_its_power_went_has_lost_its_power() -> None:
     confirmed = {"text": f"b is off, confirmed: bmc: off, read back, {WAS_OFF}"}
     events = [one for one in events_of("own-carrier-lost") if one.reporter == "a" or one.time < MIDNIGHT + 10.1]
+    events = [one for one in events if one.kind != "coordinator"]  # the arbiter knew better in this scenario
     assert "b still ran" in story(events).cause
     events = [replace(one, **confirmed) if one.kind == "fence-confirmed" else one for one in events]
     assert "lost its power" in story(events).cause
@@ -103,6 +105,13 @@ def test_a_story_tells_what_repeats_once_and_how_long_the_group_was_down() -> No
     assert len(re.findall(r"is not fenced .*\(\d times, until", steps(told))) == steps(told).count("is not fenced") == 1
     assert "view" not in steps(told)
     assert 4 < story(events_of("power-off"), WEB).down["web"] < 5
+
+
+def test_a_group_that_goes_with_the_fenced_node_of_another_is_not_said_to_have_failed() -> None:
+    events = events_of("one-node-for-one-group")
+    events = [replace(one, facts=one.facts | {"ran": "mail"}) if one.kind == "fence-asked" else one for one in events]
+    cause = story(events, Subject(group="mail")).cause
+    assert re.search("^mail went down .*web failed on a: .*; then web could not be stopped on a", cause)
 
 
 def test_a_time_chooses_its_incident() -> None:
