@@ -13,7 +13,6 @@ import json
 import signal
 import sys
 import time
-from contextlib import closing
 
 from hamgr.admin.journal.rows import row_of
 from hamgr.admin.journal.store import BATCH, DAY, Store, from_disk
@@ -40,9 +39,9 @@ def fill(lab: Lab) -> None:
             old = pb.Event.FromString(event.SerializeToString())
             old.number, old.time = number, event.time - DAYS * DAY * (1 - copy / copies)
             rows.append(row_of(old, 1, old.time))
-    with closing(Store(state, EventsConfig())) as store:
-        for at in range(0, len(rows), BATCH):
-            store.keep(rows[at : at + BATCH])
+    store = Store(state, EventsConfig())
+    for at in range(0, len(rows), BATCH):
+        store.keep(rows[at : at + BATCH])
 
 
 def hamgr(lab: Lab, *words: str) -> str:

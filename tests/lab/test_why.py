@@ -13,9 +13,11 @@ from collections.abc import Callable
 import pytest
 from clusters import insist, runs
 
+from hamgr.admin.journal.store import from_disk
 from hamgr.client import Client
 from hamgr.lab.lab import Lab
 from hamgr.lab.plan import VIP, node_address
+from hamgr.v1.admin_pb2 import EventsRequest
 
 TIMES = {"keepalive": "200ms", "warntime": "700ms", "deadtime": "1500ms", "lease": "4s", "initdead": "60s"}
 
@@ -161,6 +163,8 @@ def test_accidents_of_nodes(night: Callable[..., Night]) -> None:
     quorum = f"^web went down .* because {heir} lost its quorum: it no longer heard {lost} or the arbiter"
     it.why(heir, "web", quorum)
 
+    state = lab.layout.disk(heir) / "state"
+    lab.wait(lambda: "group-stop" in from_disk(state, EventsRequest(group="web")).events[-1].kind, 30, "a write")
     lab.node(heir).kill_daemon()
     assert "Now:" not in it.why(heir, "web", quorum)
     assert "arbiter-lost" in it.hamgr(heir, "events", "--node", heir)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import itertools
 import logging
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TypeVar
 
 from hamgr.admin.disk_thread import DiskThread
@@ -23,14 +23,14 @@ T = TypeVar("T")
 MOST_WAITING = 4000
 """Events that wait for the disk. Then the oldest go."""
 
-PAUSE = 0.05
-"""Seconds between two writes."""
+GATHER = 0.5
+"""Seconds for which events wait for a write. Its sync at once would compete with the votes of a takeover."""
 
-SYNC = 2.0
-"""Seconds from a write to its sync. A sync at once would compete with the votes of a takeover."""
+RETRY = 2.0
+"""Seconds after a write that failed."""
 
 _LAST_WORDS = {Kind.NODE_SUSPECTED.value, Kind.QUORUM_LOST.value, Kind.SELF_FENCE.value}
-"""They are synced at once: the node that tells them may be cut off, and about to lose its power."""
+"""They are written at once: the node that tells them may be cut off, and about to lose its power."""
 
 TRIM = 3600.0
 """Seconds between two looks for old events, while no new ones come."""
@@ -49,15 +49,18 @@ class Keeping:
         self._disk = DiskThread("hamgr-journal")
         self._waiting: dict[tuple[Stream, int], Row] = {}
         self._wake = asyncio.Event()
-        self._sync_at = float("inf")
+        self._hurry = asyncio.Event()
 
     def start(self) -> None:
         self._disk.start()
 
-    def keep(self, rows: Iterable[Row]) -> None:
+    def keep(self, rows: Sequence[Row]) -> None:
         self._waiting.update((row.key, row) for row in rows)
         for key in list(itertools.islice(self._waiting, max(0, len(self._waiting) - MOST_WAITING))):
             del self._waiting[key]
+        last_words = any(row.kind in _LAST_WORDS and row.stream.reporter == self._node for row in rows)
+        if last_words or len(self._waiting) >= MOST_WAITING // 2:
+            self._hurry.set()
         self._wake.set()
 
     async def ask(self, job: Callable[[Store], T]) -> T:
@@ -75,6 +78,7 @@ class Keeping:
     async def run(self) -> None:
         while True:
             self._wake.clear()
+            self._hurry.clear()
             try:
                 await self._write()
             except OSError as error:
@@ -82,13 +86,11 @@ class Keeping:
                 if not self.problem:
                     log.warning("%s", problem)
                 self.problem = problem
-                await asyncio.sleep(SYNC)
+                await asyncio.sleep(RETRY)
                 continue
             self.problem = ""
-            await asyncio.sleep(PAUSE)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(min(TRIM, self._sync_at - time.monotonic())):
-                    await self._wake.wait()
+            await _wait(self._wake, TRIM)
+            await _wait(self._hurry, GATHER)
 
     async def close(self, patience: float, last: Callable[[Store], object]) -> None:
         """Call it after `run` was cancelled."""
@@ -96,7 +98,6 @@ class Keeping:
             async with asyncio.timeout(patience):
                 await self.ask(last)
                 await self._write()
-                await self.ask(Store.close)
         self._disk.end()
 
     async def search(self, wanted: pb.EventsRequest) -> pb.EventRecord:
@@ -121,20 +122,16 @@ class Keeping:
             await asyncio.sleep(0)
         return record
 
-    async def written(self, rows: list[Row]) -> None:
-        """Raises OSError."""
-        await self.ask(lambda store: store.keep(rows))
-        urgent = any(row.kind in _LAST_WORDS and row.stream.reporter == self._node for row in rows)
-        self._sync_at = min(self._sync_at, time.monotonic() + (0 if urgent else SYNC))
-        self._wake.set()
-
     async def _write(self) -> None:
         while rows := list(itertools.islice(self._waiting.values(), BATCH)):
-            await self.written(rows)
+            await self.ask(partial(Store.keep, rows=rows))
             for row in rows:
                 self._waiting.pop(row.key, None)
         while await self.ask(Store.trim):
             pass
-        if time.monotonic() >= self._sync_at:
-            self._sync_at = float("inf")
-            await self.ask(Store.sync)
+
+
+async def _wait(event: asyncio.Event, longest: float) -> None:
+    with suppress(TimeoutError):
+        async with asyncio.timeout(longest):
+            await event.wait()

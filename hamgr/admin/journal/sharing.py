@@ -17,7 +17,7 @@ from google.protobuf.message import DecodeError
 
 from hamgr.admin.journal.keeping import Keeping
 from hamgr.admin.journal.rows import Row, Stream, row_of
-from hamgr.admin.journal.store import Store
+from hamgr.admin.journal.store import BATCH, Store
 from hamgr.admin.parcels import ROOM, Parcels
 from hamgr.links.wall_clocks import WallClocks
 from hamgr.v1 import admin_pb2 as pb
@@ -114,12 +114,17 @@ class Sharing:
             progress.answered = True
             changed += [(Stream(one.reporter, one.life), one.high) for one in listed.streams]
         for stream, highest in reversed(changed):
-            done, high = progress.fetched.get(stream, 0), highest
+            done, high, rows = progress.fetched.get(stream, 0), highest, list[Row]()
             while gap := await self._keeping.ask(partial(Store.newest_gap, stream=stream, low=done, high=high)):
                 wanted = pb.EventRange(reporter=stream.reporter, life=stream.life, low=gap[0], high=gap[1], age=age)
                 found = pb.KeptEvents.FromString(await self._ask(peer, RANGE, wanted.SerializeToString()))
-                await self._keeping.written(list(self._rows(peer, found)))
+                rows += self._rows(peer, found)
                 high = min(max(found.rest, gap[0]), gap[1] - 1)
+                if len(rows) >= BATCH or self._parcels.is_slow(peer):  # each write costs a sync
+                    await self._keeping.ask(partial(Store.keep, rows=rows))
+                    rows = []
+            if rows:
+                await self._keeping.ask(partial(Store.keep, rows=rows))
             progress.fetched[stream] = highest
         progress.changed = listed.changed
 

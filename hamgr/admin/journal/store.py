@@ -30,6 +30,7 @@ BATCH = 200
 DAY = 86400
 
 _SCHEMA = f"""
+pragma auto_vacuum = incremental;
 begin;
 create table notes (name text primary key, value) without rowid;
 create table streams (
@@ -44,10 +45,7 @@ create index by_time on events (time);
 pragma user_version = {FORMAT};
 commit;
 """
-_SETTINGS = """
-pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
-pragma cache_size = -128; pragma wal_autocheckpoint = 48; pragma journal_size_limit = 196608;
-"""
+_SETTINGS = "pragma synchronous = normal; pragma cache_size = -256;"
 _ROWS = 'select reporter, life, number, time, kind, node, "group", data'
 _JOINED = "from events cross join streams on stream = id"
 _OF_STREAM = "stream = (select id from streams where reporter = ? and life = ?)"
@@ -65,7 +63,6 @@ class Store:
     def __init__(self, state_dir: Path, bounds: EventsConfig) -> None:
         self.path = state_dir / EVENTS / "events.db"
         self._state_dir, self._bounds = state_dir, bounds
-        self._db: sqlite3.Connection | None = None
 
     def keep(self, rows: Sequence[Row]) -> None:
         """Those that are here already do no harm."""
@@ -108,11 +105,6 @@ class Store:
             if pages * size > room + LOG_ROOM // 2:  # keep_mb was lowered
                 db.executescript(f"pragma incremental_vacuum({BATCH})")
             return bool(old)
-
-    def sync(self) -> None:
-        """What was written survives a power failure."""
-        with self._using() as db:
-            db.execute("pragma wal_checkpoint(passive)").fetchall()
 
     def swap_note(self, name: str, value: str) -> str:
         """Returns what it was before."""
@@ -173,38 +165,27 @@ class Store:
             return list(map(_row, found))
 
     def discard(self) -> None:
-        self.close()
-        for ending in ("-wal", "-shm", ""):
+        for ending in ("-journal", ""):
             Path(f"{self.path}{ending}").unlink(missing_ok=True)
-
-    def close(self) -> None:
-        db, self._db = self._db, None
-        if db is not None:
-            db.close()
 
     @contextmanager
     def _using(self) -> Iterator[sqlite3.Connection]:
-        """One transaction."""
-        with _as_os_error():
-            if self._db is None:
-                self._db = self._open()
-            with self._db:
-                yield self._db
+        """One transaction. The file is open only for that, and only if the disk has just answered.
 
-    def _open(self) -> sqlite3.Connection:
+        Each process that hamgrd starts closes the files that it inherits, and hamgrd's loop waits for that. On a
+        network disk that hangs, closing a file with unwritten data hangs too.
+        """
+        require_room(self._state_dir, 0)
         if not self.path.exists():
             require_room(self._state_dir, RESERVE)
-        private_directory(self.path.parent)
-        private_file(self.path)
-        db = sqlite3.connect(self.path, timeout=1, cached_statements=16)
-        try:
+            private_directory(self.path.parent)
+            private_file(self.path)
+        with _as_os_error(), closing(sqlite3.connect(self.path, timeout=1)) as db:
             db.executescript(_SETTINGS)
             if not _format(db):
                 db.executescript(_SCHEMA)
-        except BaseException:
-            db.close()
-            raise
-        return db
+            with db:
+                yield db
 
 
 def from_disk(state_dir: Path, wanted: pb.EventsRequest) -> pb.EventRecord:
@@ -212,7 +193,8 @@ def from_disk(state_dir: Path, wanted: pb.EventsRequest) -> pb.EventRecord:
     path = Store(state_dir, EventsConfig()).path.absolute()
     if not path.exists():
         return pb.EventRecord()
-    with _as_os_error(), closing(sqlite3.connect(f"{path.as_uri()}?mode=ro", uri=True)) as db:
+    # Not read-only: SQLite may have to take back the write in which hamgrd died.
+    with _as_os_error(), closing(sqlite3.connect(f"{path.as_uri()}?mode=rw", uri=True)) as db:
         rows, count = _search(db, wanted) if _format(db) else ([], 0)
     return pb.EventRecord(events=shown(reversed(rows)), earlier=count - len(rows))
 

@@ -89,8 +89,9 @@ Start = Callable[[str], Side]
 
 @pytest.fixture
 async def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Start]:
-    for module, name in ((sharing, "LOOK"), (sharing, "REPEAT"), (parcels, "REPEAT"), (keeping, "SYNC")):
-        monkeypatch.setattr(module, name, 0.02)
+    for module, waits in ((sharing, "LOOK REPEAT"), (parcels, "REPEAT"), (keeping, "GATHER RETRY")):
+        for name in waits.split():
+            monkeypatch.setattr(module, name, 0.02)
     monkeypatch.setattr(journal, "LAST_WRITE", 30)
     running: dict[str, Side] = {}
     yield lambda name: Side(name, tmp_path / name, running)
@@ -239,8 +240,8 @@ async def test_a_damaged_file_is_filled_again_by_the_others(start: Start) -> Non
 
 
 def test_the_file_of_a_newer_hamgr_is_left_alone(tmp_path: Path) -> None:
-    with closing(store.Store(tmp_path, EventsConfig())) as one:
-        one.keep(rows([time.time()]))
+    one = store.Store(tmp_path, EventsConfig())
+    one.keep(rows([time.time()]))
     with closing(sqlite3.connect(one.path)) as db:
         db.execute("pragma user_version = 2")
     with pytest.raises(OSError, match="found format 2") as caught:
@@ -249,37 +250,37 @@ def test_the_file_of_a_newer_hamgr_is_left_alone(tmp_path: Path) -> None:
 
 
 def test_old_events_go(tmp_path: Path) -> None:
-    with closing(store.Store(tmp_path, EventsConfig(keep_days=7))) as one:
-        one.keep(rows([time.time() - days * store.DAY for days in (8, 6)]))
-        one.trim()
-        assert [row.number for row in one.search(pb.EventsRequest())[0]] == [2]
+    one = store.Store(tmp_path, EventsConfig(keep_days=7))
+    one.keep(rows([time.time() - days * store.DAY for days in (8, 6)]))
+    one.trim()
+    assert [row.number for row in one.search(pb.EventsRequest())[0]] == [2]
 
 
 def test_the_files_stay_within_their_size_also_when_it_is_lowered(tmp_path: Path) -> None:
     many = rows([time.time() - 9000 + second for second in range(8000)], size=800)
     for keep_mb, some in ((3, many[:6000]), (1, many[6000:])):
-        with closing(store.Store(tmp_path, EventsConfig(keep_mb=keep_mb))) as one:
-            for at in range(0, len(some), store.BATCH):
-                one.keep(some[at : at + store.BATCH])
-            assert keep_mb << 18 < sum(file.stat().st_size for file in one.path.parent.iterdir()) <= keep_mb << 20
-            assert one.search(pb.EventsRequest(last=1))[0] == some[-1:]
-            assert one.age_kept() < 9000
+        one = store.Store(tmp_path, EventsConfig(keep_mb=keep_mb))
+        for at in range(0, len(some), store.BATCH):
+            one.keep(some[at : at + store.BATCH])
+        assert keep_mb << 18 < sum(file.stat().st_size for file in one.path.parent.iterdir()) <= keep_mb << 20
+        assert one.search(pb.EventsRequest(last=1))[0] == some[-1:]
+        assert one.age_kept() < 9000
 
 
 @pytest.mark.parametrize(
     ("low", "high", "gap"), [(0, 9, (7, 9)), (0, 7, (3, 5)), (0, 3, (0, 1)), (1, 3, None), (4, 7, (4, 5)), (7, 7, None)]
 )
 def test_the_newest_gap_is_found(tmp_path: Path, low: int, high: int, gap: tuple[int, int] | None) -> None:
-    with closing(store.Store(tmp_path, EventsConfig())) as one:
-        one.keep([row for row in rows([time.time()] * 9) if row.number in (2, 3, 6, 7)])
-        assert one.newest_gap(Stream("a", 1), low, high) == gap
+    one = store.Store(tmp_path, EventsConfig())
+    one.keep([row for row in rows([time.time()] * 9) if row.number in (2, 3, 6, 7)])
+    assert one.newest_gap(Stream("a", 1), low, high) == gap
 
 
 @pytest.mark.parametrize("last", [0, PAGE + 10])
 def test_pages_give_each_event_once_although_times_are_equal(tmp_path: Path, last: int) -> None:
     now, count = time.time(), PAGE + 100
-    with closing(store.Store(tmp_path, EventsConfig())) as one:
-        one.keep(rows([now + number // 7 for number in range(count)]))
+    one = store.Store(tmp_path, EventsConfig())
+    one.keep(rows([now + number // 7 for number in range(count)]))
     pages = Pages(pb.EventsRequest(last=last))
     while (request := pages.next_request()) is not None:
         pages.take(store.from_disk(tmp_path, request))

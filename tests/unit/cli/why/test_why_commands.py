@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable
-from contextlib import closing
 from dataclasses import asdict
 from datetime import datetime
 from pathlib import Path
@@ -39,8 +38,8 @@ def hamgr(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Hamgr:
     then = time.time() - 7200
     events = [pb.Event(**asdict(one) | {"time": one.time - MIDNIGHT + then}) for one in events_of("power-off")]
     events += [pb.Event(number=1000 + n, time=then + 60 + n, reporter="b", kind="link-down") for n in range(100)]
-    with closing(Store(tmp_path / "state", EventsConfig())) as store:
-        store.keep([row_of(event, 1, event.time) for event in events])
+    store = Store(tmp_path / "state", EventsConfig())
+    store.keep([row_of(event, 1, event.time) for event in events])
     return run
 
 
