@@ -87,7 +87,7 @@ class Rehearsal:
         self._world.communicate()
         start = max(0, os.fstat(self._errors).st_size - _LAST_WORDS)
         said = os.pread(self._errors, _LAST_WORDS, start).decode(errors="replace").strip()
-        if said.startswith("unshare:"):
+        if said.startswith("unshare:") and "execute" not in said:
             return f"{said}. A rehearsal needs root, or a kernel that allows user namespaces"
         return f"the sandbox has ended: {said or 'it was killed, perhaps for lack of memory'}"
 

@@ -101,7 +101,11 @@ class Services:
             if stand_in.probes:
                 self._memory(node, stand_in).unlink(missing_ok=True)
 
+    def slow_down(self) -> None:
+        places.STRUCK.touch()
+
     def mend(self) -> None:
+        places.STRUCK.unlink(missing_ok=True)
         for home in map(self._home, self._plan.spec.names):
             for file in (home / places.BROKEN).iterdir():
                 file.unlink()

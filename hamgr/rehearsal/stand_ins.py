@@ -25,13 +25,14 @@ action=$1 number=$2 start=$3 stop=$4
 cd {places.HERE / places.MEMORY} && read -r machine <../name || exit 1
 say() {{ echo "$machine $number $1" >{places.DIARY}; }}
 fail() {{ echo "$1"; exit 1; }}
+take() {{ [ ! -e {places.STRUCK} ] || sleep "$1"; }}
 start() {{
-  say starting; : >"$number.begun"; sleep "$start"
+  say starting; : >"$number.begun"; take "$start"
   [ ! -e "../{places.BROKEN}/$number" ] || fail "the rehearsal has broken it"
   : >"$number"; say running
 }}
 stop() {{
-  say stopping; sleep "$stop"; rm -f "$number" "$number.begun"; say stopped
+  say stopping; take "$stop"; rm -f "$number" "$number.begun"; say stopped
 }}
 case $action in
   start) [ -e "$number" ] || start ;;

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import TypeVar
@@ -11,7 +12,7 @@ from typing import TypeVar
 from hamgr.client import AsyncClient, ClientError
 from hamgr.client.words import first_line, waits
 from hamgr.core.cluster import GroupState
-from hamgr.core.status import GroupStatus, Status
+from hamgr.core.status import Status
 from hamgr.faults.damage import Damage
 from hamgr.faults.outcome import GroupOutcome, Outcome
 from hamgr.lab.namespaces import LabError
@@ -25,11 +26,13 @@ from hamgr.rehearsal.witness import Witness
 
 T = TypeVar("T")
 
-LOOK = 0.1
-"""Seconds between two looks at the cluster."""
+LOOK_PER_NODE = 0.05
+"""Seconds between two looks at the cluster. A look asks all nodes, and must not make them late."""
 STATUS_TIMEOUT = 2.0
 OPERATOR = 1.0
 """Seconds between two rounds of the operator who repairs."""
+TRIES_AT_BOOT = 5
+"""A busy machine may fail the start of a stand-in. A real service gets one try, since each may take minutes."""
 REAL_CHECK = 0.3
 """Seconds by which the check of a real service may end after that of the stand-in behind it."""
 ON_THE_WIRE = 0.01
@@ -42,6 +45,7 @@ class Trials:
     def __init__(self, plan: Plan, stage: Stage, witness: Witness) -> None:
         self._plan, self._spec, self._stage, self._witness = plan, plan.spec, stage, witness
         self._now = asyncio.get_running_loop().time
+        self._pause = LOOK_PER_NODE * len(plan.spec.nodes)
         self._untouched = False
 
     async def run(self, order: Order) -> Trial:
@@ -79,24 +83,22 @@ class Trials:
         self._stage.switch_all_off()
         take_logs()  # the last words of another trial
         self._stage.boot_new_cluster()
-        deadline = self._now() + recovery_time(self._spec)
         groups = [group for group, node in wanted.items() if node]
-        while missing := self._missing(groups, statuses := await self._statuses()):
-            dead = [node for node in self._stage.first_processes() if not self._stage.has_daemon(node)]
-            failures = [f"{one.name} failed on {f.node}: {f.text}" for one in _groups(statuses) for f in one.failures]
-            if dead or failures or self._now() > deadline:
-                why = f"hamgrd on {dead[0]} has ended" if dead else next(iter(failures), missing)
-                raise LabError("; ".join([f"the cluster did not come up: {why}", *_waits(statuses)]))
-            await asyncio.sleep(LOOK)
+        plan = self._plan
+        if missing := await self._until_whole(groups, 1 if plan.has_real_services else TRIES_AT_BOOT):
+            empty = not plan.prepare and any(cast.mounts for cast in plan.casts.values())
+            hint = ". Its shared disk is empty: --prepare fills it" if empty else ""
+            raise LabError(f"the cluster did not come up: {missing}{hint}")
         # A node that learned its health late gets its groups after `health_delay`.
-        for _ in range(round((self._spec.health_delay + self._spec.timing.deadtime) / LOOK)):
+        for _ in range(round((self._spec.health_delay + self._spec.timing.deadtime) / self._pause)):
             if self._places() == wanted:
                 break
-            await asyncio.sleep(LOOK)
+            await asyncio.sleep(self._pause)
         await self._until_whole(groups)
 
     async def _strike(self, damage: Damage, later: asyncio.TaskGroup) -> tuple[float, list[asyncio.Task[object]]]:
         """Returns the time of the fault, and what is still under way."""
+        self._stage.services.slow_down()
         casts, places_now = self._plan.casts, self._places()
         dying = {*damage.services_died, *(group for group, node in damage.services_broken if places_now[group] == node)}
         deaths = [
@@ -145,7 +147,7 @@ class Trials:
     async def _until_at_rest(self, patience: Patience, struck: float, before: Mapping[str, str]) -> dict[str, Status]:
         stage, changed, seen = self._stage, struck, self._places()
         while True:
-            await asyncio.sleep(LOOK)
+            await asyncio.sleep(self._pause)
             now, last, seen = self._now(), seen, self._places()
             changed = max(changed, stage.changed, stage.services.changed, now if seen != last else 0.0)
             down = any(before[group] and not node for group, node in seen.items())
@@ -171,16 +173,26 @@ class Trials:
                 return True
         return any(is_at_work(self._spec, status) for status in statuses.values())
 
-    async def _until_whole(self, groups: list[str]) -> str:
-        """Do what an operator does after a repair. Returns what is still missing at the end; "" for nothing."""
-        deadline, next_round = self._now() + recovery_time(self._spec), 0.0
-        while (missing := self._missing(groups, statuses := await self._statuses())) and self._now() < deadline:
+    async def _until_whole(self, groups: list[str], tries: float = math.inf) -> str:
+        """Do what an operator does after a repair. Returns what is still missing at the end; "" for nothing.
+
+        tries: so often a failure may be found before it gives up.
+        """
+        stage, deadline, next_round = self._stage, self._now() + recovery_time(self._spec), 0.0
+        while missing := self._missing(groups, statuses := await self._statuses()):
             if self._now() > next_round:
-                self._stage.switch_all_on()  # a fencing that waited for its device may have come through
+                ended = [
+                    f"hamgrd on {node} has ended" for node in stage.first_processes() if not stage.has_daemon(node)
+                ]
+                failures = [*ended, *_failures(statuses)]
+                tries -= bool(failures)
+                if tries <= 0 or self._now() > deadline:
+                    return next(iter(failures), missing)
+                stage.switch_all_on()  # a fencing that waited for its device may have come through
                 await self._clean_up(statuses)
                 next_round = self._now() + OPERATOR
-            await asyncio.sleep(LOOK)
-        return missing
+            await asyncio.sleep(self._pause)
+        return ""
 
     async def _clean_up(self, statuses: Mapping[str, Status]) -> None:
         bad = (GroupState.FAILED.value, GroupState.STOP_FAILED.value)
@@ -226,8 +238,9 @@ def take_logs() -> dict[str, str]:
     return found
 
 
-def _groups(statuses: Mapping[str, Status]) -> list[GroupStatus]:
-    return [group for status in statuses.values() for group in status.groups]
+def _failures(statuses: Mapping[str, Status]) -> list[str]:
+    groups = [group for status in statuses.values() for group in status.groups]
+    return [f"{group.name} failed on {one.node}: {one.text}" for group in groups for one in group.failures]
 
 
 def _reigns(statuses: Mapping[str, Status]) -> list[tuple[int, int]]:

@@ -26,7 +26,7 @@ from hamgr.rehearsal.verdict import Result
 from hamgr.what_if.pool import SimulationError
 from hamgr.what_if.times import completed
 
-_LAST_LINES = 15
+_LOGS_SHOWN, _LAST_LINES = 2, 15
 
 
 def rehearse(args: argparse.Namespace) -> int:
@@ -91,7 +91,9 @@ def _run(args: argparse.Namespace, report: Report, topology: Topology, choice: C
     except RehearsalFailed as error:
         report.ended_early = str(error)
         _keep_logs(args.report, str(len(report.results) + 1), error.logs)
-        for name, text in error.logs.items():
+        # The log of a node that the error names comes first.
+        logs = sorted(error.logs.items(), key=lambda log: f" {log[0].removesuffix('.log')} " not in report.ended_early)
+        for name, text in logs[:_LOGS_SHOWN]:
             print(f"--- {name}", *text.splitlines()[-_LAST_LINES:], sep="\n", file=sys.stderr)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -75,10 +76,11 @@ async def test_a_probe_fails_on_a_disk_that_has_lost_its_size(disk: Disk) -> Non
     fs = disk.resource(probe=True)
     await fs.start()
     assert await fs.status() is RUNNING  # the directory is in the cache from now on
-    with open(disk.device, "rb") as device:
-        cut_path(device.fileno(), True)
-        status = await fs.status()
-        cut_path(device.fileno(), False)
+    device = os.open(disk.device, os.O_RDONLY)
+    cut_path(device, True)
+    status = await fs.status()
+    cut_path(device, False)
+    os.close(device)
     await fs.stop()
     assert status is FAILED
 
