@@ -23,7 +23,7 @@ MARGIN = 1.5
 @dataclass(frozen=True, slots=True)
 class Patience:
     """Seconds. From the fault on, the watch takes at least `least`; `if_down` while a group is down; `for_watchdog`
-    while some nodes have a quorum besides; and at most `most`. Nothing may have changed for `calm`, or for `calm_down`
+    while a quorum misses a node besides; and at most `most`. Nothing may have changed for `calm`, or for `calm_down`
     while a group is down."""
 
     least: float
@@ -74,6 +74,11 @@ def is_at_work(spec: ClusterSpec, status: Status) -> bool:
     if GroupState.STARTED.value in own and 0 < status.lease_left < spec.timing.lease - spec.timing.deadtime:
         return True
     return any(_is_first_round(spec, fence) for fence in status.fences)
+
+
+def misses_a_node(status: Status) -> bool:
+    """Whether it could take over, if it knew that a node is off."""
+    return status.quorate and any(node.state not in ("self", "online", "fenced") for node in status.nodes)
 
 
 def _is_first_round(spec: ClusterSpec, fence: FenceStatus) -> bool:

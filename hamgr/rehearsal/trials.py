@@ -19,7 +19,7 @@ from hamgr.lab.namespaces import LabError
 from hamgr.rehearsal import places
 from hamgr.rehearsal.orders import Order, Trial
 from hamgr.rehearsal.plan import Plan
-from hamgr.rehearsal.rest import Patience, is_at_work, recovery_time, what_is_missing
+from hamgr.rehearsal.rest import Patience, is_at_work, misses_a_node, recovery_time, what_is_missing
 from hamgr.rehearsal.stage import Stage
 from hamgr.rehearsal.stand_ins import StandIn
 from hamgr.rehearsal.witness import Witness
@@ -53,8 +53,6 @@ class Trials:
         stage, tracks, began = self._stage, self._witness.tracks, self._now()
         if not self._untouched:
             await self._new_cluster(order.before)
-        for found in (stage.devices.fenced, stage.services.two_owners, self._witness.two_owners):
-            found.clear()
         reign = _reigns(await self._statuses())
         async with asyncio.TaskGroup() as later:
             before = self._places()
@@ -73,7 +71,7 @@ class Trials:
         double = stage.services.two_owners | self._witness.two_owners
         groups = tuple(GroupOutcome(name, before[name], after[name], outages[name], name in double) for name in enabled)
         changed = max(stage.changed, stage.services.changed, *(track.changed for track in tracks.values()))
-        harmless = not (missing or order.damage.daemons_dead or order.damage.disks_full) and changed < struck
+        harmless = not (missing or double or order.damage.daemons_dead or order.damage.disks_full) and changed < struck
         self._untouched = harmless and reign == _reigns(await self._statuses())
         outcome = Outcome(order.faults, groups, fenced, _waits(statuses) if None in map(outages.get, enabled) else ())
         return Trial(outcome, missing, watched, self._now() - began, take_logs())
@@ -82,6 +80,8 @@ class Trials:
         """Each fault must meet the cluster that what-if has assumed, without the failures and fencings of another."""
         self._stage.switch_all_off()
         take_logs()  # the last words of another trial
+        for found in (self._stage.devices.fenced, self._stage.services.two_owners, self._witness.two_owners):
+            found.clear()
         self._stage.boot_new_cluster()
         groups = [group for group, node in wanted.items() if node]
         plan = self._plan
@@ -159,17 +159,15 @@ class Trials:
             statuses = await self._statuses()
             if self._is_busy(statuses, now - struck):
                 changed = max(changed, now - calm + patience.calm)
-            quorate = any(status.quorate for status in statuses.values())
-            if now - changed >= calm and not (down and quorate and now - struck < patience.for_watchdog):
+            awaits_watchdog = down and any(map(misses_a_node, statuses.values()))
+            if now - changed >= calm and not (awaits_watchdog and now - struck < patience.for_watchdog):
                 return statuses
 
     def _is_busy(self, statuses: Mapping[str, Status], since_fault: float) -> bool:
+        guard_acts = self._spec.timing.lease + self._spec.timing.keepalive + GUARD_MARGIN
         for node in self._stage.first_processes().keys() - statuses.keys():
             holds = self._stage.services.holds(node) or node in self._places().values()
-            guard_will_act = (
-                holds and since_fault < self._spec.timing.lease + self._spec.timing.keepalive + GUARD_MARGIN
-            )
-            if guard_will_act or self._stage.has_daemon(node):
+            if (holds and since_fault < guard_acts) or self._stage.has_daemon(node):
                 return True
         return any(is_at_work(self._spec, status) for status in statuses.values())
 
