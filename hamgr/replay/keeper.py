@@ -5,7 +5,6 @@ from __future__ import annotations
 import queue
 import threading
 import time
-from contextlib import closing
 from pathlib import Path
 
 from hamgr.replay.shelf import Shelf
@@ -45,9 +44,9 @@ class Keeper:
 
     def _run(self) -> None:
         try:
-            with closing(Shelf(self._state_dir, self._room)) as shelf:
-                self._fill(shelf)
-                shelf.end_segment()
+            shelf = Shelf(self._state_dir, self._room)
+            self._fill(shelf)
+            shelf.end_segment()
         except OSError as error:
             self.problem = f"{error.filename or self._state_dir}: {error.strerror}"
 

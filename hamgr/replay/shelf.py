@@ -49,8 +49,8 @@ class Shelf:
 
     def __init__(self, state_dir: Path, room: int) -> None:
         self._folder, self._room = state_dir / FOLDER, room
-        self._file: BinaryIO | None = None
-        self._packer = Packer()
+        self._packer: Packer | None = None
+        """Of the segment that is being written."""
         private_directory(self._folder)
         self._stored = stored_in(self._folder)
         for one in self._stored:
@@ -70,19 +70,21 @@ class Shelf:
         self._append(lines)
 
     def sync(self) -> None:
-        if self._file is not None:
-            os.fdatasync(self._file.fileno())
+        if self._packer is not None:
+            with self._newest(0) as file:
+                os.fdatasync(file.fileno())
 
     def end_segment(self) -> None:
-        if self._file is not None:
+        if self._packer is not None:
             self._put(self._packer.end())
             self.sync()
-            self.close()
+            self._packer = None
 
-    def close(self) -> None:
-        file, self._file = self._file, None
-        if file is not None:
-            file.close()
+    def _newest(self, needed: int) -> BinaryIO:
+        """Open for one write only, and only after the disk has answered. Each program that hamgrd starts closes the
+        files that it inherits, and on a network disk that hangs, hamgrd's loop would wait for that."""
+        self._check_disk(needed)
+        return (self._folder / self._stored[-1].name).open("ab")
 
     def _begin(self) -> None:
         self.end_segment()
@@ -90,7 +92,7 @@ class Shelf:
         new = Stored(self._stored[-1].number + 1 if self._stored else 1, Worth.IDLE)
         create_file(self._folder / new.name, b"")
         self._stored.append(new)
-        self._file, self._packer = (self._folder / new.name).open("ab"), Packer()
+        self._packer = Packer()
 
     def _value(self, worth: Worth) -> None:
         """The name of the newest segment says what it is worth, so that nobody must read it to choose."""
@@ -101,20 +103,19 @@ class Shelf:
 
     def _append(self, lines: list[bytes]) -> None:
         if lines:
+            assert self._packer is not None, "a segment begins with its head"
             self._put(self._packer.pack(b"".join(lines)))
             lines.clear()
 
     def _put(self, data: bytes) -> None:
-        assert self._file is not None, "a segment begins with its head"
         newest = self._stored[-1]
         if more := _in_blocks(newest.size + len(data)) - _in_blocks(newest.size):
             self._used += more
             while self._used > self._room:
                 self._drop()
-            self._check_disk(more)
+        with self._newest(more) as file:
+            file.write(data)
         newest.size += len(data)
-        self._file.write(data)
-        self._file.flush()
 
     def _drop(self) -> None:
         *older, newest = self._stored

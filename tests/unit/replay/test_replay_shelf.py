@@ -50,7 +50,6 @@ def test_the_end_of_the_last_life_counts_as_an_incident(tmp_path: Path) -> None:
     for count in (5, 50):
         shelf = Shelf(tmp_path, ROOM)
         fill(shelf, *[Worth.IDLE] * count)
-        shelf.close()
     assert numbers(tmp_path) == [5, *range(45, 56)]
 
 
@@ -59,7 +58,6 @@ def test_a_smaller_bound_holds_from_the_next_start_and_spares_other_files(tmp_pa
         shelf = Shelf(tmp_path, room)
         (tmp_path / FOLDER / "notes.txt").touch()
         fill(shelf, *[Worth.IDLE] * (12 if room == ROOM else 1))
-        shelf.close()
     assert numbers(tmp_path) == [11, 12, 13]
     assert (tmp_path / FOLDER / "notes.txt").exists()
 
@@ -68,4 +66,3 @@ def test_a_segment_never_outgrows_the_bound(tmp_path: Path) -> None:
     shelf = Shelf(tmp_path, 5000)
     with pytest.raises(OSError, match="replay_mb"):
         fill(shelf, Worth.IDLE)
-    shelf.close()
