@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from hamgr.core.effects import Announce, Kind
@@ -64,6 +65,7 @@ class EventLog:
         self._reporter = reporter
         self._events: deque[LoggedEvent] = deque(maxlen=KEPT)
         self._watchers: set[Subscription] = set()
+        self._keepers: list[Callable[[LoggedEvent], None]] = []
         self._number = 0
 
     def append(self, announce: Announce, wall: float, monotonic: float) -> LoggedEvent:
@@ -72,6 +74,8 @@ class EventLog:
         self._events.append(event)
         for watcher in self._watchers:
             watcher._put(event)
+        for keep in self._keepers:
+            keep(event)
         return event
 
     def past(self, count: int) -> tuple[LoggedEvent, ...]:
@@ -83,6 +87,12 @@ class EventLog:
         watcher = Subscription(self, self.past(past))
         self._watchers.add(watcher)
         return watcher
+
+    def hand_to(self, keep: Callable[[LoggedEvent], None]) -> None:
+        """The past events and then all that come, at once: one decision can have more than a subscription holds."""
+        for event in self._events:
+            keep(event)
+        self._keepers.append(keep)
 
     def _forget(self, watcher: Subscription) -> None:
         self._watchers.discard(watcher)

@@ -9,7 +9,7 @@ from collections import deque
 from contextlib import suppress
 from typing import Any
 
-from hamgr.admin.events import KEPT, EventLog, LoggedEvent, Subscription
+from hamgr.admin.events import EventLog, LoggedEvent
 from hamgr.admin.journal.intake import GROUPS_BURST, Floodgate, fitted
 from hamgr.admin.journal.keeping import Keeping
 from hamgr.admin.journal.rows import CLOCK_TOLD, Row, row_of
@@ -41,26 +41,14 @@ _LIFE, _ENDED = "machine", "ended "
 """A note on the disk with the life of the machine, and the word before that after an orderly end of hamgrd."""
 
 
-class _Inbox(Subscription):
-    """Holds more than a watcher's subscription: one decision on 1,000 groups has thousands of events."""
-
-    def __init__(self, events: EventLog) -> None:
-        super().__init__(events, ())
-        self.events = deque(events.past(KEPT), maxlen=GROUPS_BURST)
-        self.arrived = self._arrived
-        events._watchers.add(self)
-
-    def _put(self, event: LoggedEvent) -> None:
-        self.events.append(event)
-        self.arrived.set()
-
-
 class Journal:
     def __init__(
         self, config: Config, node: str, life: int, events: EventLog, parcels: Parcels, clocks: WallClocks
     ) -> None:
         self._node, self._life, self._number = node, life, 0
-        self._inbox = _Inbox(events)
+        self._inbox: deque[LoggedEvent] = deque(maxlen=GROUPS_BURST)
+        self._arrived = asyncio.Event()
+        events.hand_to(self._receive)
         self._gate = Floodgate()
         self._redaction = Redaction()
         self._redaction.learn(config)
@@ -77,14 +65,13 @@ class Journal:
             task.add_done_callback(_tell_fault)
 
     async def close(self) -> None:
-        self._inbox.close()
         if not self._tasks:
             return
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         self._note_dropped()
-        while self._inbox.events:
+        while self._inbox:
             self._take()
         if self._untold:
             self._sharing.tell(self._untold[-AT_ONCE:])
@@ -97,21 +84,25 @@ class Journal:
             record.problem = "; ".join(filter(None, (record.problem, missing)))
         return record
 
+    def _receive(self, event: LoggedEvent) -> None:
+        self._inbox.append(event)
+        self._arrived.set()
+
     async def _follow(self) -> None:
         while True:
-            while self._inbox.events or self._untold:
+            while self._inbox or self._untold:
                 if len(self._untold) < AT_ONCE:
                     self._take()
                 if self._untold:
                     del self._untold[: self._sharing.tell(self._untold)]
                 # A burst would push heartbeats out of a link's queue.
                 await asyncio.sleep(PAUSE if self._untold else 0)
-            self._inbox.arrived.clear()
-            await self._inbox.arrived.wait()
+            self._arrived.clear()
+            await self._arrived.wait()
 
     def _take(self) -> None:
-        for _ in range(min(AT_ONCE, len(self._inbox.events))):
-            logged = self._inbox.events.popleft()
+        for _ in range(min(AT_ONCE, len(self._inbox))):
+            logged = self._inbox.popleft()
             if self._gate.admits(logged.announce, logged.monotonic):
                 self._add(fitted(logged.announce, self._redaction), logged.time, logged.monotonic)
 
@@ -121,7 +112,7 @@ class Journal:
         row = row_of(event, self._life, wall)
         self._keeping.keep([row])
         self._untold.append(row)
-        self._inbox.arrived.set()
+        self._arrived.set()
 
     def _note(self, kind: str, text: str, **facts: str) -> None:
         """An event that only the journal has."""
