@@ -1,7 +1,7 @@
 # Every target makes what it needs: `make test` and `make demo` work on a fresh Debian or Ubuntu machine.
 PYTHON ?= python3
 VENV ?= .venv
-SEEDS ?= 300
+SEEDS ?= 200
 SEED ?= 1
 DEB_PYTHON ?= /usr/bin/python3
 DEB_COMPRESSION ?= xz
@@ -33,7 +33,8 @@ all: test
 
 test: lint
 	$(BIN)/pytest tests --ignore=tests/lab --ignore=tests/manual --ignore=tests/package --ignore=tests/vm -n 2 --dist loadfile --reruns 1 --rerun-show-tracebacks -raR
-	$(BIN)/python -m hamgr.sim --seeds $(SEEDS)
+	$(BIN)/python -m hamgr.sim --seeds 100 --replay
+	$(BIN)/python -m hamgr.sim --first 101 --seeds $(SEEDS)
 	for rare in --watchdog --no-arbiter "--arbiter disk"; do $(BIN)/python -m hamgr.sim $$rare --seeds 100 || exit; done
 	$(LAB_TESTS)
 
