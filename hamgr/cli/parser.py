@@ -178,6 +178,8 @@ def _add_upkeep(command: _Commands) -> None:
     config.add_argument("verb", choices=("push", "undo", "withdraw", "pull"), help=text)
     config.add_argument("file", nargs="?", type=Path, metavar="FILE", help="default: /etc/hamgr/hamgr.toml")
     config.add_argument("--check", action="store_true", help="let every node check the file, but change nothing")
+    config.add_argument("--yes", action="store_true", help="(push) don't ask when some fault gets worse")
+    config.add_argument("--no-what-if", action="store_true", help="(push) don't simulate what the change does")
     arbiter = command("arbiter", "cli.arbiter:arbiter", "accept a new arbiter, or explain a disk arbiter's votes")
     text = "`accept` replaces a lost arbiter by the one that answers now; `explain` shows the recent votes"
     arbiter.add_argument("verb", choices=("accept", "explain"), help=text)

@@ -59,7 +59,7 @@ def settle_command(args: argparse.Namespace, environment: Mapping[str, str]) -> 
             return f"this command works on this machine only, so it takes no {'--cluster' if args.remote else '--via'}"
         return NEEDS_A_NODE if args.command not in LOGINS and is_client_only() else ""
     if (wrong := settle(args, environment)) or not args.remote:
-        return wrong
+        return "" if (args.command, wrong) == ("what-if", NAME_A_CLUSTER) else wrong  # a file is enough for it
     verb = getattr(args, "verb", "")
     if verb not in _REMOTE_VERBS.get(args.command, (verb,)):
         return f"`{verb}` works on a node's own files: run it there, without --cluster or HAMGR_CLUSTER"
