@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import os
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -24,6 +25,8 @@ from hamgr.what_if.pool import Pool, Setting, SimulationError
 
 MOST_SINGLES = 2000
 """A table of more would take a quarter of an hour."""
+
+MOST_NAMES = 16
 
 QUIET, OFTEN = 1.0, 0.2
 """Seconds before the progress is shown, and between two times."""
@@ -60,10 +63,9 @@ def _without_file(args: argparse.Namespace) -> list[str]:
     """`hamgr check FILE` takes its file without an option, so this does too."""
     words: list[str] = [word for word in args.faults if word.strip()]
     for word in dict.fromkeys(words[:1] + words[-1:]):
-        is_path = (
-            word.endswith(".toml") or word.startswith(("/", "./", "../")) or (Path(word[:255]) / "ha.cf").is_file()
-        )
-        if is_path and args.file is None:
+        may_be_directory = word in args.faults[:1] or "/" in word
+        is_path = word.endswith(".toml") or word.startswith(("/", ".")) or (may_be_directory and os.path.isdir(word))
+        if is_path and args.file is None and word not in list(Verb):
             args.file = Path(word)
             words.remove(word)
     return words
@@ -100,9 +102,10 @@ def _list_faults(args: argparse.Namespace, setting: Setting) -> int:
         return DONE
     print("Name a fault, or several with commas between them, or use --all. This cluster can have these:")
     for verb in Verb:
-        if own := [" ".join(one.words) for one in faults if one.verb is verb]:
+        if own := [one.words for one in faults if one.verb is verb]:
             form, meaning = FORMS[verb]
-            choices = f": {first_few(own, 6)}" if form else ""
+            names = (first_few(list(dict.fromkeys(place)), MOST_NAMES) for place in zip(*own, strict=True))
+            choices = f": {'; '.join(names)}" if form else ""
             print(wording.wrapped(f"{meaning.format(*form)}{choices}", f"  {' '.join((verb, *form)):27}"))
     return DONE
 

@@ -157,6 +157,8 @@ def _cells(row: Row, numbers: Mapping[Cure, int]) -> tuple[str, str, str, str, s
         why = f"{worst.subject} is fenced: {why}"
     elif len({harm.cause for harm in groups if harm.grade is worst.grade}) > 1:
         why += ", ..."
+    elif worst.grade is Grade.BEYOND:
+        why += "".join(f"; {harm.subject} is fenced" for harm in case.mended if harm.is_of_node)
     cure = ", ".join(map(str, sorted(numbers[one] for one in case.cures)))
     cure += " (in part)" if cure and not case.is_mended else ""
     return fault, _some(stopped) or "nothing", _how_long(groups), why, cure

@@ -37,12 +37,7 @@ GUARD: deadlines.Renewable = ("guard",)
 
 
 class Cluster:
-    """All daemons beat at the whole multiples of the keepalive. The run looks at them halfway between two.
-
-    takes_shortcuts: if not, every heartbeat is sent and judged. That is the measure for the shortcuts.
-    """
-
-    takes_shortcuts = True
+    """All daemons beat at the whole multiples of the keepalive. The run looks at them halfway between two."""
 
     def __init__(self, topology: Topology, times: Times) -> None:
         self.around = around = Surroundings(topology, times)
@@ -74,7 +69,7 @@ class Cluster:
                 if self.servers[to].process is not None and (links := hardware.links_between(machine.name, to)):
                     packet = Packet(machine.name, process.incarnation, to, to_incarnation, body, number)
                     delay = LATENCY if is_news else self._lateness[to]
-                    self.engine.after(delay, self._arrives, links, packet, is_news or not self.takes_shortcuts)
+                    self.engine.after(delay, self._arrives, links, packet, is_news or not self.around.takes_shortcuts)
             # After a leap the arbiter first hears those who claim nothing. Else it would take them for dead.
             case AskArbiter(report) if not process.muted and not (report.claim and self.engine.now < self._claims_from):
                 if isinstance(self.arbiter, DiskArbitration):
@@ -158,7 +153,7 @@ class Cluster:
             ahead = [(time, awaited) for time, awaited in self._ahead(renewed) if self._is_ahead(time)]
             if not any(awaited for _, awaited in ahead):
                 return True
-            if self.takes_shortcuts:
+            if self.around.takes_shortcuts:
                 self._leap(min(ahead)[0], renewed)
         return False
 

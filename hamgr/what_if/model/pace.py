@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from hamgr.core.effects import WakeAt
 from hamgr.core.events import Event, Tick
-from hamgr.core.messages import Heartbeat
+from hamgr.core.messages import ArbiterAnswer, Heartbeat
 from hamgr.core.node import Node
 from hamgr.core.peers.membership import Liveness
 from hamgr.sim.engine import Engine
@@ -67,6 +68,16 @@ class LeapingNode(Node):
         self.membership.heartbeat(now, links[0], sender, life, beat)
         peer.link_heard.update(dict.fromkeys(links, now))
         return True
+
+    def is_answered_again(self, now: float, answer: ArbiterAnswer) -> bool:
+        """As `hears_again`, for the arbiter."""
+        said = self.arbitration.said
+        if said is None or not self.arbitration.connected or self.election.claim is not None:
+            return False
+        if self.leases.quorum_lost or replace(said, echo_us=answer.echo_us) != answer:
+            return False
+        self.arbitration.answered(now, answer)
+        return self.coordinator is None or not self.agenda.decides
 
     def leap(self, beats: int) -> None:
         seconds = beats * self.spec.timing.keepalive

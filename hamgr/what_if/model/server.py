@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from hamgr.config.model import SelfFence as GuardAction
 from hamgr.core.effects import Announce, Effect, FeedWatchdog, Probe, Record, SelfFence, StartGroup, StopGroup
-from hamgr.core.events import Event, HealthChanged
+from hamgr.core.events import ArbiterAnswered, Event, HealthChanged
 from hamgr.core.placing.placement import candidates_of
 from hamgr.sim.machines.disk import Disk
 from hamgr.sim.machines.machine import FIRST, Machine, Outward
@@ -23,13 +23,16 @@ class Daemon(Process):
     """It is never late, and keeps no hash."""
 
     node: LeapingNode
+    _universe: Surroundings
 
     def post(self, event: Event) -> None:
         if self.alive:
             self._step(event)
 
     def _step(self, event: Event) -> None:
-        self._perform(self.node.step(self.local_now(), event))
+        now, may_skip = self.local_now(), self._universe.takes_shortcuts
+        if not (may_skip and isinstance(event, ArbiterAnswered) and self.node.is_answered_again(now, event.answer)):
+            self._perform(self.node.step(now, event))
 
 
 class _StateDirectory(Disk):

@@ -20,7 +20,8 @@ WRITE = 0.002
 
 
 class Surroundings(Universe):
-    """struck: the faults have come. Before that, groups start and stop at once, whatever their time-outs say."""
+    """struck: the faults have come. Before that, groups start and stop at once, whatever their time-outs say.
+    takes_shortcuts: if not, every heartbeat is sent and judged. That is the measure for the shortcuts."""
 
     engine: LeapingEngine
 
@@ -33,6 +34,7 @@ class Surroundings(Universe):
         self.hardware = Hardware(topology)
         self.record = Record(self.engine, [group.name for group in self.config.groups])
         self.struck = False
+        self.takes_shortcuts = True
 
     # Nobody reads the hash of this run.
 

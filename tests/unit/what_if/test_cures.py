@@ -120,6 +120,11 @@ ROOM = {f"node.{node}.capacity.cpu": 4 for node in "ab"} | {f"group.{one}.needs.
         ),
         (ONE_LINK | {"arbiter.address": "10.0.1.10"}, "switch-off ha", "ha is the only link"),
         (NO_ARBITER | ONE_LINK | {"cluster.fence_delay": "100ms"}, "switch-off ha", "ha is the only link"),
+        (
+            NO_ARBITER | {"link.ha": None} | {f"node.{one}.address.ha": None for one in "ab"},
+            "cut a lan",
+            "lan is the only link",
+        ),
         (ROOM, "power-off b", "Give each node cpu = 6"),
         ({"group.db.apart_from": ["web"]}, "power-off b", "Remove its apart_from"),
         ({"group.db.together_with": ["web"], "group.web.nodes": ["a"]}, "power-off a", "web may run only on a"),
@@ -141,6 +146,7 @@ def test_other_weaknesses_get_their_cure(pool: Pool, changes: dict[str, Any], fa
     found = verdict(setting(file), faults)
     (case,) = table.with_cures([table.Case(found, found.harms)], Curing(pool, found.setting, file, RESOURCE_KINDS))
     told = " ".join(" ".join(wording.story(case)).split())
+    assert case.is_mended or faults == "power-off b, arbiter-down"
     assert words in told.partition("Cure:")[2], told
     left = verdict(setting(changed(file, case.cures)), faults).harms
     assert not [

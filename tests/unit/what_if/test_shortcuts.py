@@ -64,7 +64,7 @@ def test_the_shortcuts_change_no_outcome(pool: Pool, name: str) -> None:
     differences: dict[str, Any] = {}
     for faults, quick in survey.Runs(pool, given).of(asked).items():
         cluster = warmed_up(topology, given.times, given.present)
-        cluster.takes_shortcuts = False
+        cluster.around.takes_shortcuts = False
         cluster.strike(damage_of(topology, faults))
         assert cluster.settle(most_beats=100_000)
         boots = any(server.boots_at > cluster.engine.now for server in cluster.servers.values())
