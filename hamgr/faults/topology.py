@@ -122,8 +122,7 @@ class _Clues:
         self._config = config
         told = [subnet for switch in config.switches for subnet in switch.subnets]
         told += [str(one.options.get("address", "")) for group in config.groups for one in _addresses(group)]
-        known = [ipaddress.ip_network(text, strict=False) for text in told if "/" in text]
-        self._subnets = [subnet for subnet in known if subnet.num_addresses > 1]
+        self._subnets = [subnet for text in told for subnet in _subnet(text) if subnet.num_addresses > 1]
 
     def all(self) -> Iterator[list[Clue]]:
         config = self._config
@@ -160,6 +159,14 @@ class _Clues:
 
     def of_device(self, device: FenceDeviceConfig) -> list[Clue]:
         return self.of_address(next((device.options[key] for key in _ADDRESS_OPTIONS if key in device.options), ""))
+
+
+def _subnet(text: str) -> list[ipaddress.IPv4Network | ipaddress.IPv6Network]:
+    """None for a mistake: hamgr-client does not check the options of resources."""
+    try:
+        return [ipaddress.ip_network(text, strict=False)]
+    except ValueError:
+        return []
 
 
 def _joined(lists: Iterable[list[Clue]]) -> list[list[Clue]]:

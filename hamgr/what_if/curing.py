@@ -54,6 +54,7 @@ def offers(verdict: Verdict, harm: Harm) -> Iterator[Offer]:
         leaders = verdict.config.spec.group(harm.subject).leaders
         for other in verdict.harms if harm.cause in (Cause.LEADER, Cause.NO_NODE) else ():
             yield from offers(verdict, other) if other.subject in leaders and other.grade is Grade.HUMAN else ()
+        yield from setting_cures.for_timeouts(verdict)
         yield from hardware_cures.for_links(verdict)
         yield from hardware_cures.for_power(verdict) if len(verdict.faults) == 1 else ()
 

@@ -19,6 +19,9 @@ _SIMULATED = (
 )
 """The fields of a configuration that a run depends on."""
 
+_NOT_COMPARED = (Grade.BEYOND, Grade.FENCED)
+"""What no configuration could mend says nothing of this one, and a fenced node is no group."""
+
 
 @dataclass(frozen=True, slots=True)
 class Change:
@@ -43,7 +46,8 @@ def worse(old: Verdicts, new: Verdicts) -> list[Change]:
     """The worst first, and one for each kind of fault and of harm. With the arguments swapped, what gets better.
 
     Faults of one kind are compared as a whole, so a group that only changes its node is no difference. A new group
-    counts only if it needs a human where no other one did.
+    counts only if it needs a human where no other one did. An outage counts only if it is longer than an earlier one:
+    a group that gets a second node has its first outage by `standby`.
     """
     before: dict[tuple[Verb, ...], list[Harm]] = {}
     for faults, verdict in old.items():
@@ -62,17 +66,13 @@ def _changes(new: Verdicts, before: Mapping[tuple[Verb, ...], list[Harm]], known
         earlier = before.get(_verbs(faults), [])
         for harm in (one for one in case.news if one.grade is not Grade.BEYOND):
             if harm.subject in known and not harm.is_of_node:
-                # What no configuration could mend says nothing of this one.
                 own = [one for one in earlier if one.subject == harm.subject and one.grade not in _NOT_COMPARED]
-                if harm.exceeds(own) and (earlier or harm.grade is not Grade.OUTAGE):
+                if harm.exceeds(own) and (own or harm.grade is not Grade.OUTAGE):
                     yield Change(faults, harm, max(own, key=lambda one: (one.grade, one.seconds), default=None))
             elif harm.grade is not Grade.OUTAGE and all(
                 (one.grade, one.cause) != (harm.grade, harm.cause) for one in earlier
             ):
                 yield Change(faults, harm, None)
-
-
-_NOT_COMPARED = (Grade.BEYOND, Grade.FENCED)
 
 
 def _verbs(faults: Faults) -> tuple[Verb, ...]:

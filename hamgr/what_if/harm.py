@@ -14,8 +14,10 @@ from hamgr.faults.services import disk_watcher
 from hamgr.what_if.pool import Setting
 from hamgr.what_if.prediction import RESTLESS, Run
 
-LONGER, SLACK = 1.2, 0.2
-"""An outage is longer than another one when it is more than so many times that, and so many seconds besides."""
+
+def is_longer(outage: float, other: float) -> bool:
+    """By more than a real cluster's outages differ from one time to the next."""
+    return outage > 1.2 * other + 0.2
 
 
 class Grade(enum.IntEnum):
@@ -63,7 +65,7 @@ class Harm:
         """Whether it is worse than all that these do to its subject."""
         same = [one for one in others if one.subject == self.subject and (one.is_of_node == self.is_of_node)]
         if self.grade is Grade.OUTAGE and all(one.grade is Grade.OUTAGE for one in same):
-            return not same or all(self.seconds > one.seconds * LONGER + SLACK for one in same)
+            return all(is_longer(self.seconds, one.seconds) for one in same)
         # A group that is down is down, whether or not a configuration could have helped.
         return all(one.grade < (Grade.BEYOND if self.grade is Grade.HUMAN else self.grade) for one in same)
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import itertools
+import math
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from hamgr.faults.catalogue import Fault, single_faults
 from hamgr.faults.damage import Damage, damage_of
-from hamgr.faults.outcome import Outcome, Times
+from hamgr.faults.outcome import GroupOutcome, Outcome, Times
 from hamgr.faults.topology import Topology
-from hamgr.what_if.harm import Verdict
+from hamgr.what_if.harm import Verdict, is_longer
 from hamgr.what_if.model.hardware import hidden_parts, spare_cables, without
 from hamgr.what_if.pool import Pool, Setting
 from hamgr.what_if.prediction import Run
@@ -86,16 +87,23 @@ def _badness(outcome: Outcome) -> tuple[int, int, float, int, int]:
     return len(outcome.two_owners), len(outcome.stay_down), longest, len(outcome.fenced), -len(outcome.faults)
 
 
+def _lost_time(group: GroupOutcome) -> float:
+    return math.inf if group.outage is None or group.two_owners else group.outage
+
+
 def worst(outcomes: Sequence[Outcome], count: int) -> list[Outcome]:
     """Those that are worth a rehearsal: single faults that do harm, then pairs that do more harm than their halves.
 
     outcomes: the worst first. One of each kind of fault comes before a second of any.
     """
-    alone = {one.faults: _badness(one)[:3] for one in outcomes if len(one.faults) == 1}
+    alone = {one.faults[0]: one for one in outcomes if len(one.faults) == 1}
 
     def is_news(outcome: Outcome) -> bool:
-        halves = [alone.get((fault,), (0, 0, 0.0)) for fault in outcome.faults] if len(outcome.faults) > 1 else []
-        return _badness(outcome)[:3] > max(halves, default=(0, 0, 0.0)) or (not halves and bool(outcome.fenced))
+        if len(outcome.faults) == 1:
+            return bool(outcome.fenced) or any(map(_lost_time, outcome.groups))
+        halves = [alone[fault].groups for fault in outcome.faults if fault in alone]
+        groups = zip(outcome.groups, *halves, strict=True)
+        return any(all(is_longer(_lost_time(both), _lost_time(one)) for one in each) for both, *each in groups)
 
     seen: Counter[tuple[str, ...]] = Counter()
     ranked: list[tuple[int, int, int, Outcome]] = []

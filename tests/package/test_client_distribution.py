@@ -54,6 +54,8 @@ def test_it_works_by_itself(page: Reader, tmp_path: Path, monkeypatch: pytest.Mo
         assert hamgr("--cluster", "office", "takeover", "web", "--node", "a") == "moved\n"
         assert "group web is" in hamgr("clusters")
     assert "name a cluster" in hamgr("status")
+    example = str(SOURCE / "docs/example.toml")
+    assert "then serves on b" in hamgr("--cluster", "office", "what-if", "--offline", example, "power-off a")
     assert "only hamgr-client is installed" in hamgr("check")
     assert "install-units" not in hamgr("--help")
 

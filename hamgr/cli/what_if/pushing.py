@@ -47,11 +47,9 @@ def gets_worse(client: Client, text: bytes, with_pairs: bool) -> bool:
         print(f"what-if: the change makes no difference for {tried}")
         return False
     print(f"what-if: the change makes this difference for {tried}:")
-    for group in stopped:
-        print(f"  worse:  {group} finds no node, even without a fault")
-    print(
-        *_lines("worse: ", worse, "will be", "was"), *_lines("better:", better, "was", "will be"), sep="\n", flush=True
-    )
+    lines = [f"  worse:  {group} finds no node, even without a fault" for group in stopped]
+    lines += [*_lines("worse: ", worse, "will be", "was"), *_lines("better:", better, "was", "will be")]
+    print("\n".join(lines), flush=True)
     return bool(stopped or worse)
 
 

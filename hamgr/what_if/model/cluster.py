@@ -19,6 +19,7 @@ from hamgr.sim.machines.machine import Machine, Outward
 from hamgr.sim.machines.process import Process
 from hamgr.what_if.model import deadlines
 from hamgr.what_if.model.fencing import Fencing
+from hamgr.what_if.model.hardware import ARBITER
 from hamgr.what_if.model.pace import CATCHING_UP
 from hamgr.what_if.model.server import FOREVER, Server
 from hamgr.what_if.model.surroundings import LATENCY, Surroundings
@@ -54,6 +55,7 @@ class Cluster:
         self._said: dict[tuple[str, str, type], object] = {}
         self._renewable: dict[str, dict[deadlines.Renewable, float]] = {}
         self._claims_from = 0.0
+        self._electorate = spec.electorate
         # Real nodes never notice a death at the very same moment. These would, and would split their votes.
         most = spec.timing.keepalive / 3
         self._lateness = {name: min(most, LATENCY * (1 + 1.5 * rank)) for rank, name in enumerate(spec.names)}
@@ -72,6 +74,8 @@ class Cluster:
                     self.engine.after(delay, self._arrives, links, packet, is_news or not self.around.takes_shortcuts)
             # After a leap the arbiter first hears those who claim nothing. Else it would take them for dead.
             case AskArbiter(report) if not process.muted and not (report.claim and self.engine.now < self._claims_from):
+                if ARBITER not in hardware.used and (report.claim or not self._is_quorum(report.alive)):
+                    hardware.needs_arbiter()
                 if isinstance(self.arbiter, DiskArbitration):
                     self.arbiter.report(machine, process, report)
                 elif self.arbiter is not None and hardware.reaches_arbiter(machine.name):
@@ -80,6 +84,11 @@ class Cluster:
                 self.fencing.fence(process, effect)
             case Reply(_request, False, text):
                 self.around.record.tell("refused", f"the command is refused: {text}", machine.name)
+
+    def _is_quorum(self, nodes: tuple[str, ...]) -> bool:
+        """Surely, and without the arbiter."""
+        voting = set(nodes) - self.around.hardware.damage.disks_full
+        return self.spec.last_man_standing is None and self._electorate.is_quorum(voting)
 
     def _is_news(self, sender: str, send: Send) -> bool:
         """It says something else than the last message of its kind."""
@@ -191,11 +200,13 @@ class Cluster:
         """Each time at which something may happen, and whether that can still change the outcome."""
         record = self.around.record
         yield from self.engine.appointments()
+        daemons = [server.speaker for server in self.servers.values() if server.speaker is not None]
+        claims = any(daemon.node.election.claim is not None for daemon in daemons)
         some_down = not all(record.serves(group.name) for group in self.spec.groups if group.enabled)
         for name, server in self.servers.items():
             yield from ((time, True) for key, time in self._renewable[name].items() if (name, key) not in renewed)
             yield server.boots_at, some_down
-            yield server.silent_since + self.spec.timing.deadtime, self.arbiter is not None
+            yield server.silent_since + self.spec.timing.deadtime, claims  # the arbiter waits so long
             if (daemon := server.speaker) is None:
                 continue
             true = server.clock.true

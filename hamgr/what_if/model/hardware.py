@@ -13,6 +13,8 @@ from hamgr.what_if.present import Present
 Part = tuple[str, str | tuple[str, str]]
 """A field of `Damage`, and one thing in it."""
 
+ARBITER: Part = ("arbiter_down", "")
+
 
 class Hardware:
     """used: the hidden parts that somebody has needed since the strike, whether they worked or not."""
@@ -56,6 +58,11 @@ class Hardware:
         wired = not device.network or self.has_cable(node, device.network)
         return wired and self._joined(self.topology.site_of(node), device.site) and self._works("devices_dead", name)
 
+    def needs_arbiter(self) -> None:
+        """Reports to it do not count as a use: while the nodes are a quorum alone, its answers decide nothing."""
+        nodes, networks = self.topology.config.spec.names, self.topology.arbiter_networks
+        self.used |= {ARBITER, *(("cables", (node, network)) for node in nodes for network in networks)}
+
     # -- the rest -----------------------------------------------------------------------------------------------
 
     def has_disk(self, node: str) -> bool:
@@ -91,7 +98,7 @@ class Hardware:
         return self._has_any(node, self.topology.ping_networks[ping.name])
 
     def _has_any(self, node: str, networks: tuple[str, ...]) -> bool:
-        return not networks or any(self.has_cable(node, network) for network in networks)
+        return not networks or any((node, network) not in self.damage.cables for network in networks)
 
     def dark_networks(self, group: str, node: str) -> set[str]:
         """Where the group's clients can't reach this node."""
@@ -100,10 +107,10 @@ class Hardware:
 
 def hidden_parts(topology: Topology, damage: Damage) -> frozenset[Part]:
     """What of the damage shows only when somebody needs it. A run that never does is the same without it."""
-    watched = {*topology.link_networks.values(), *topology.arbiter_networks}
+    watched = set(topology.link_networks.values())
     watched = watched.union(*topology.group_networks.values(), *topology.ping_networks.values())
     cables = [cable for cable in damage.cables if cable[1] in topology.networks and cable[1] not in watched]
-    return frozenset(
+    return frozenset([ARBITER] * damage.arbiter_down).union(
         (field, thing)
         for field in ("cables", "devices_dead", "services_broken", "disks_full")
         for thing in (cables if field == "cables" else getattr(damage, field))
@@ -127,6 +134,6 @@ def spare_cables(topology: Topology, present: Present, damage: Damage) -> frozen
 
 
 def without(damage: Damage, parts: frozenset[Part]) -> Damage:
-    for field, thing in parts:
+    for field, thing in parts - {ARBITER}:
         damage = replace(damage, **{field: getattr(damage, field) - {thing}})
-    return damage
+    return replace(damage, arbiter_down=False) if ARBITER in parts else damage

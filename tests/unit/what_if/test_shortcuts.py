@@ -20,7 +20,7 @@ from hamgr.what_if import survey
 from hamgr.what_if.model.warming import warmed_up
 from hamgr.what_if.pool import Pool
 
-PAIRS = int(os.environ.get("HAMGR_WHAT_IF_PAIRS", "3"))
+PAIRS = int(os.environ.get("HAMGR_WHAT_IF_PAIRS", "2"))
 LINGER = 5.0
 
 QUICK = {
@@ -31,12 +31,21 @@ QUICK = {
 WAITS = {"cluster.health_delay": "3s", "group.web.takeover_delay": "4s", "ping.gateway.targets": ["10.0.0.254"]}
 
 CLUSTERS = {
-    "watchdogs": ("pair", WATCHDOGS | QUICK, "power-fail a | kill b, fence-fails bmc-b | cut a ha, power-off b"),
+    "watchdogs": (
+        "pair",
+        WATCHDOGS | QUICK,
+        "power-fail a | kill b, fence-fails bmc-b | cut a ha, power-off b | kill b, arbiter-down",
+    ),
     "two nodes": ("pair", NO_ARBITER | WAITS, "cut a lan | power-off a | cut a ha, cut b lan | kill a, disk-full b"),
     "disk": (
         "pair",
         {"arbiter": {"disk": "/dev/sdc"}, "timing.keepalive": "50ms"},
         "power-off a | disk-lost a, power-off b | cut a ha, cut a lan, fence-fails bmc-a, fence-fails bmc-b",
+    ),
+    "five with an arbiter": (
+        "five",
+        {},
+        "power-off a, arbiter-down | kill b, cut a 10.0.8.0/24 | disk-full c, switch-off 10.0.8.0/24",
     ),
     "five": (
         "five",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import json
 import shutil
 from dataclasses import replace
@@ -11,7 +12,9 @@ from typing import Any
 import pytest
 from imagined import CLUSTERS, setting, tables, verdict
 
+from hamgr.cli import config as pushing
 from hamgr.cli.main import main
+from hamgr.client import Client
 from hamgr.client.values import Event
 from hamgr.faults.catalogue import in_words
 from hamgr.faults.outcome import Times
@@ -132,6 +135,23 @@ def test_times_are_the_slowest_of_the_last_five() -> None:
     assert measuring.measured(config, [*starts, *others]) == Times({"web": 3}, {"web": 20.5}, {"bmc-a": 2})
 
 
+def test_a_comparison_that_fails_stops_no_push(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    with Client(socket=tmp_path / "none.sock") as client:
+        assert pushing._is_wanted(argparse.Namespace(json=False, check=True, no_what_if=True), client, b"")
+        assert not capsys.readouterr().err
+        assert pushing._is_wanted(argparse.Namespace(json=False, check=True), client, b"")
+    assert "what-if can't tell" in capsys.readouterr().err
+
+
+def test_the_worst_are_of_different_kinds_and_no_pair_that_is_only_its_half() -> None:
+    pair = setting(tables("pair"))
+    words = ["power-fail a", "power-off a, fence-fails bmc-a", "power-fail a, cut b ha", "power-off a", "power-off b"]
+    outcomes = [
+        (one := verdict(pair, text)).run.outcome(one.faults) for text in (*words, "fence-fails bmc-a", "cut b ha")
+    ]
+    assert [in_words(one.faults) for one in survey.worst(outcomes, 9)] == [words[at] for at in (0, 3, 1, 4)]
+
+
 NEW_GROUP = {"group.mail.resource": [{"kind": "vip", "address": "10.0.0.105/24"}]}
 
 
@@ -141,6 +161,7 @@ NEW_GROUP = {"group.mail.resource": [{"kind": "vip", "address": "10.0.0.105/24"}
         ({"group.web.nodes": ["b", "a"]}, []),
         (NEW_GROUP, []),
         (NEW_GROUP | {"group.mail.nodes": ["a"]}, ["power-off a: mail"]),
+        ({"group.web.nodes": ["a"]}, ["power-off a: web"]),
         ({"fence.bmc-a": None}, ["power-off a: web"]),
         ({"group.web.resource.1.monitor_interval": "1min"}, ["service-dies web: web"]),
     ],
@@ -149,7 +170,7 @@ def test_a_change_is_worse_only_if_a_kind_of_fault_does_more_harm(changes: dict[
     old, new = (
         {
             found.faults: found
-            for words in ("power-off a", "power-off b", "service-dies web")
+            for words in ("power-off a", "power-off b", "service-dies web", "standby a")
             if (found := verdict(one, words))
         }
         for one in (setting(tables("pair")), setting(tables("pair", changes)))
