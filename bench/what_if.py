@@ -48,7 +48,7 @@ CASES = {
     "five": lambda: as_it_is("five"),
     "five-slow": lambda: with_slow_timing("five"),
     "sixteen": lambda: large(16, 3),
-    "many-groups": lambda: large(2, 500),
+    "many-groups": lambda: large(2, 100),
 }
 
 

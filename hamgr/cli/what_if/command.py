@@ -23,8 +23,8 @@ from hamgr.what_if import survey, table
 from hamgr.what_if.curing import Curing
 from hamgr.what_if.pool import Pool, Setting, SimulationError
 
-MOST_SINGLES = 2000
-"""A table of more would take a quarter of an hour."""
+MOST_SINGLES = 1000
+"""A table of more would take ten minutes and longer: each group adds faults, and makes each run slower."""
 
 MOST_NAMES = 16
 

@@ -9,6 +9,7 @@ from hamgr.faults.outcome import GroupOutcome
 from hamgr.sim.engine import Engine
 
 _VOTES = (Kind.VOTE_ASKED, Kind.VOTE_GIVEN, Kind.VOTE_REFUSED)
+_FENCE_TRIES = (Kind.FENCE_ASKED, Kind.FENCE_FAILED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +36,7 @@ class _Group:
 
 
 class Record:
-    """elections: how many have begun since anything else was told."""
+    """elections: how many have begun since anything new was told. Another try of a fencing is not new."""
 
     def __init__(self, engine: Engine, groups: list[str]) -> None:
         self._engine = engine
@@ -44,11 +45,13 @@ class Record:
         self.story: list[Line] = []
         self.fenced: set[str] = set()
         self.elections = 0
+        self._tries: set[tuple[str, str]] = set()
 
     def begin(self) -> None:
         """The faults strike now: what came before does not count."""
         self._began = self._engine.now
         self.story.clear()
+        self._tries.clear()
         self.fenced.clear()
         self.elections = 0
         for group in self._groups.values():
@@ -62,7 +65,12 @@ class Record:
     def announced(self, who: str, said: Announce) -> None:
         if said.kind is Kind.NODE_SUSPECTED or (said.kind is Kind.LINK_DOWN and said.node != who):
             return  # a leap tells these too late
-        self.elections = self.elections + (said.kind is Kind.VOTE_ASKED) if said.kind in _VOTES else 0
+        if said.kind in _VOTES:
+            self.elections += said.kind is Kind.VOTE_ASKED
+        elif (who, said.text) not in self._tries:
+            self.elections = 0
+        if said.kind in _FENCE_TRIES:
+            self._tries.add((who, said.text))
         at = self._engine.now - self._began
         self.story.append(Line(at, who, said.kind.value, said.text, said.node, said.group))
 

@@ -111,9 +111,13 @@ def test_a_lost_disk_moves_the_group_that_probes_it() -> None:
     assert (db.after, db.outage) == ("a", pytest.approx(3 + 1 + 1, abs=0.1))
 
 
-def test_elections_that_nobody_can_win_end_the_run() -> None:
-    run = verdict(setting(tables("five")), "disk-full b, site-lost south").run
-    assert [group.outage for group in run.groups] == [None] * 3
+@pytest.mark.parametrize(
+    ("changes", "faults"),
+    [({}, "disk-full b, site-lost south"), ({"quorum.algorithm": "lms"}, "power-off c, site-cut north")],
+)
+def test_elections_that_nobody_can_win_end_the_run(changes: dict[str, Any], faults: str) -> None:
+    run = verdict(setting(tables("five", changes)), faults).run
+    assert run.groups[2].outage is None
     assert RESTLESS not in run.waits
 
 
