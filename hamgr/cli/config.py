@@ -148,7 +148,7 @@ def push(args: argparse.Namespace, text: bytes, leaving: str = "", foretells: bo
 def _is_wanted(args: argparse.Namespace, cluster: Client, text: bytes) -> bool:
     """Only a human at a terminal is asked, and only if some fault gets worse. A script's push simulates nothing."""
     is_human = sys.stdin is not None and sys.stdin.isatty() and sys.stdout.isatty()
-    if args.json or getattr(args, "no_what_if", False) or not (is_human or args.check):
+    if args.json or args.no_what_if or not (is_human or args.check):
         return True
     try:
         from hamgr.cli.what_if.pushing import gets_worse
@@ -158,7 +158,7 @@ def _is_wanted(args: argparse.Namespace, cluster: Client, text: bytes) -> bool:
         why = str(error).strip().rpartition("\n")[2]
         print(f"hamgr config: warning: what-if can't tell what the change does: {why}", file=sys.stderr)
         return True
-    if not is_worse or args.check or getattr(args, "yes", False):
+    if not is_worse or args.check or args.yes:
         return True
     print("Push it anyway? [y/N] ", end="", flush=True)
     return sys.stdin.readline().strip().lower() in ("y", "yes")

@@ -139,7 +139,7 @@ def test_a_comparison_that_fails_stops_no_push(capsys: pytest.CaptureFixture[str
     with Client(socket=tmp_path / "none.sock") as client:
         assert pushing._is_wanted(argparse.Namespace(json=False, check=True, no_what_if=True), client, b"")
         assert not capsys.readouterr().err
-        assert pushing._is_wanted(argparse.Namespace(json=False, check=True), client, b"")
+        assert pushing._is_wanted(argparse.Namespace(json=False, check=True, no_what_if=False), client, b"")
     assert "what-if can't tell" in capsys.readouterr().err
 
 
