@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Awaitable, Callable, Iterable
 from enum import Enum, auto
 from typing import NamedTuple
+
+log = logging.getLogger("hamgr")
 
 Step = Callable[[], Awaitable[None] | None]
 
@@ -47,10 +50,13 @@ class Parts:
             await _take(part.start)
 
     async def close(self) -> None:
+        """A part that fails here holds up neither the others nor the restart after a push."""
         for stage in Stage:
-            for part in reversed(self._parts):
-                if part.stage is stage:
+            for part in (one for one in reversed(self._parts) if one.stage is stage):
+                try:
                     await _take(part.close)
+                except Exception:
+                    log.exception("this is a fault of hamgr; please report it: a part of hamgrd did not close")
 
 
 async def _take(step: Step | None) -> None:

@@ -224,7 +224,8 @@ def _search(db: sqlite3.Connection, wanted: pb.EventsRequest) -> tuple[list[Row]
 def _as_os_error() -> Iterator[None]:
     try:
         yield
-    except TypeError:  # SQLite has no checksums: a damaged value may have any type
+    # SQLite has no checksums: a damaged value may have any type, and its messages may quote any bytes.
+    except (TypeError, UnicodeDecodeError, OverflowError):
         raise Damaged(errno.EIO, "a value is damaged") from None
     except sqlite3.Error as error:
         damaged = getattr(error, "sqlite_errorcode", 0) & 0xFF in _DAMAGE or str(error).startswith(_ALSO_DAMAGE)

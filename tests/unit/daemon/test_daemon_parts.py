@@ -43,3 +43,10 @@ async def test_after_a_failed_start_nothing_more_starts_and_all_close() -> None:
 def test_the_start_does_not_wait_for_slow_imports(module: str, slow: set[str]) -> None:
     loaded = subprocess.check_output([sys.executable, "-c", f"import sys, {module}; print(*sys.modules)"], text=True)
     assert not slow & set(loaded.split())
+
+
+async def test_a_part_that_fails_to_close_does_not_keep_the_others_open(caplog) -> None:
+    closed, parts = [], Parts()
+    await parts.start([Part(None, lambda: closed.append("disk"), Stage.BASE), Part(None, lambda: 1 / 0)])
+    await parts.close()
+    assert (closed, "ZeroDivisionError" in caplog.text) == (["disk"], True)

@@ -239,6 +239,15 @@ async def test_a_damaged_file_is_filled_again_by_the_others(start: Start) -> Non
     await start("a").shows("web")
 
 
+@pytest.mark.parametrize(("whole", "flipped"), [(b"TABLE events", b"T\xc1BLE events"), (b"by_time", b"by_t\xe9me")])
+def test_a_flipped_bit_in_the_schema_is_damage_too(tmp_path: Path, whole: bytes, flipped: bytes) -> None:
+    one = store.Store(tmp_path, EventsConfig())
+    one.keep(rows([time.time()]))
+    one.path.write_bytes(one.path.read_bytes().replace(whole, flipped, 1))
+    with pytest.raises(store.Damaged):
+        one.trim()
+
+
 def test_the_file_of_a_newer_hamgr_is_left_alone(tmp_path: Path) -> None:
     one = store.Store(tmp_path, EventsConfig())
     one.keep(rows([time.time()]))
