@@ -146,9 +146,10 @@ class Bmc:
     def _order(self, wanted: Power, deadline: float) -> str:
         """Give the order and wait for it to take effect: "" or why not. Raises OutcomeUnknown after a loss."""
         with session(self._login) as bmc:
-            refusal, self._before = "", None
+            refusal, self._before, asked = "", None, time.monotonic()
             with suppress(FenceError):
                 self._before = self._read(bmc)
+            deadline += time.monotonic() - asked  # power_timeout is the machine's time to obey
             try:
                 try:
                     power_up, power_down = bmc.chassis_control_power_up, bmc.chassis_control_power_down
