@@ -48,7 +48,8 @@ def drills_of(early: Early, parcels: Parcels, readiness: Readiness, devices: Dev
         LINKS: LinkProof(config, node.membership),
         ARBITER: ArbiterProof(config, host.overview),
     }
-    calendar = Calendar(config.drill, node.name, proofs, calm.hindrance, Shelf(config.state_dir, "results"), tell)
+    results = Shelf(config.state_dir, "results")
+    calendar = Calendar(config.drill, node.name, proofs, calm.hindrance, results, tell, config.digest)
     means = Means(
         calm=calm,
         everywhere=everywhere,

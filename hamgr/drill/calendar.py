@@ -12,7 +12,7 @@ import math
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
 from hamgr.config.model import DrillConfig
@@ -58,7 +58,7 @@ class _Page:
 
 
 class Calendar:
-    """hindrance: why not all is well; "" if it is."""
+    """hindrance: why not all is well; "" if it is. digest: of the configuration."""
 
     def __init__(
         self,
@@ -68,8 +68,9 @@ class Calendar:
         hindrance: Callable[[], Awaitable[str]],
         shelf: Shelf,
         tell: Tell,
+        digest: str,
     ) -> None:
-        self._config = config
+        self._config, self._digest = config, digest
         self._node = node
         self._pages = {name: _Page(proof) for name, proof in proofs.items() if proof.subjects}
         self._hindrance = hindrance
@@ -79,7 +80,7 @@ class Calendar:
 
     async def run(self) -> None:
         """Until it is cancelled."""
-        stored = await self._shelf.load(_from_json) or {}
+        stored = await self._shelf.load(lambda found: _from_json(found, self._digest)) or {}
         for name, page in self._pages.items():
             due, entries = stored.get(name, (0.0, {}))
             page.entries = {subject: entries[subject] for subject in page.proof.subjects if subject in entries}
@@ -158,15 +159,21 @@ class Calendar:
             name: {"due": _by_the_wall(page.due), "entries": list(page.entries.values())}
             for name, page in self._pages.items()
         }
-        await self._shelf.save({"proofs": pages})
+        await self._shelf.save({"config": self._digest, "proofs": pages})
 
 
 def _by_the_wall(due: float) -> float:
     return 0.0 if due == math.inf else time.time() + due - time.monotonic()
 
 
-def _from_json(found: Mapping[str, Any]) -> dict[str, tuple[float, dict[str, Entry]]]:
+def _from_json(found: Mapping[str, Any], digest: str) -> dict[str, tuple[float, dict[str, Entry]]]:
+    """Another configuration compares other files and nodes, so its next look counts as the first."""
+
+    def read(stored: Mapping[str, Any]) -> Entry:
+        entry = entry_from_json(stored)
+        return entry if found["config"] == digest else replace(entry, looked=False)
+
     return {
-        name: (float(page["due"]), {one.outcome.subject: one for one in map(entry_from_json, page["entries"])})
+        name: (float(page["due"]), {one.outcome.subject: one for one in map(read, page["entries"])})
         for name, page in found["proofs"].items()
     }

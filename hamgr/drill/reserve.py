@@ -20,7 +20,7 @@ from hamgr.machine.words import about, counted
 MOST_NAMED = 20
 """Files of one group that differ."""
 
-UP_TO_DATE, NOT_CONNECTED = "UpToDate", "DUnknown"
+UP_TO_DATE, NOT_CONNECTED, DISKLESS = "UpToDate", "DUnknown", "Diskless"
 """States of a disk of DRBD."""
 
 
@@ -149,4 +149,6 @@ def old_data(wanted: DrillGroupConfig, me: str, own: Findings) -> Iterator[Fault
         disks = [volume.split("/") for volume in volumes]
         if any(here != UP_TO_DATE or set(peers) == {NOT_CONNECTED} for here, *peers in disks):
             text = f"the data of DRBD resource {name} on {me} may be old: its disks are {', '.join(volumes)}"
-            yield Fault(f"DRBD {name}", text, f"Run `drbdadm status {name}` on {me}; connect it, and let it catch up")
+            cure = f"Run `drbdadm status {name}` on {me}; connect it, and let it catch up"
+            may_be_meant = all(here == DISKLESS and UP_TO_DATE in peers for here, *peers in disks)
+            yield Fault(f"DRBD {name}", text, cure, Voice.DOUBT if may_be_meant else Voice.ALERT)

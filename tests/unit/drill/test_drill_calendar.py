@@ -100,11 +100,11 @@ class Bench:
         return self.unwell
 
     @asynccontextmanager
-    async def daemon(self, config: DrillConfig) -> AsyncIterator[Calendar]:
+    async def daemon(self, config: DrillConfig, digest: str = "") -> AsyncIterator[Calendar]:
         def tell(_proof: str, _subject: str, kind: Kind, _text: str) -> None:
             self.told.put_nowait(kind)
 
-        calendar = Calendar(config, "b", {"reserve": self}, self.hindrance, self.shelf, tell)
+        calendar = Calendar(config, "b", {"reserve": self}, self.hindrance, self.shelf, tell, digest)
         task = asyncio.create_task(calendar.run())
         try:
             async with asyncio.timeout(30):
@@ -178,3 +178,14 @@ async def test_results_stand_on_a_disk_that_takes_nothing(tmp_path: Path) -> Non
     async with Bench(tmp_path).daemon(DrillConfig()) as calendar:
         await run_now(calendar)
         assert [row.result for row in calendar.rows()] == ["failed"]
+
+
+@pytest.mark.parametrize(("digest", "kind"), [("old", Kind.DRILL_FAILED), ("new", Kind.WARNING)])
+async def test_a_difference_that_a_push_brings_to_light_wakes_nobody(tmp_path: Path, digest: str, kind: Kind) -> None:
+    bench, often = Bench(tmp_path), DrillConfig(interval=0.01, start_delay=0.0)
+    bench.outcome = WELL
+    async with bench.daemon(DrillConfig(interval=0), "old") as calendar:
+        await run_now(calendar)
+    bench.outcome = faulty("x", voice=Voice.DOUBT)
+    async with bench.daemon(often, digest):
+        assert await bench.told.get() is kind

@@ -189,3 +189,8 @@ def test_only_a_difference_in_a_file_that_nobody_has_named_may_be_meant() -> Non
 def test_data_is_fresh_by_its_age_and_by_the_word_of_drbd(found: Findings, said: str) -> None:
     texts = [fault.text for fault in old_data(DrillGroupConfig(fresh={"/stamp": 60}), "b", found)]
     assert [text[: len(said)] for text in texts] == ([said] if said else [])
+
+
+@pytest.mark.parametrize(("disks", "voice"), [("Diskless/UpToDate", Voice.DOUBT), ("Diskless/DUnknown", Voice.ALERT)])
+def test_a_drbd_node_may_be_meant_to_have_no_disk(disks: str, voice: Voice) -> None:
+    assert [fault.voice for fault in old_data(DrillGroupConfig(), "b", Findings(drbd={"r0": [disks]}))] == [voice]
