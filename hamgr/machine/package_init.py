@@ -10,7 +10,7 @@ from typing import Any
 def defer_init(package: str) -> None:
     """The package's `__init__` runs only when somebody asks for a name that it defines, so other users lose nothing."""
     spec = importlib.util.find_spec(package) if package not in sys.modules else None
-    if spec is None or spec.loader is None:
+    if spec is None or spec.loader is None or spec.submodule_search_locations is None:
         return
     module, loader = importlib.util.module_from_spec(spec), spec.loader
 
