@@ -162,7 +162,7 @@ class _Sorter:
             self._open(Trigger.QUORUM, event)
 
     def _standby(self, event: Event) -> None:
-        if "standby" in event.text:
+        if " goes on standby" in event.text:
             self._open(Trigger.STANDBY, event)
         else:
             self._newest.pop((Trigger.STANDBY, event.node), None)

@@ -126,3 +126,12 @@ def test_a_group_that_started_before_the_oldest_event_and_is_one_of_many_has_its
     many = [replace(one, facts=one.facts | {"ran": "db mail ..."}) if "ran" in one.facts else one for one in events]
     assert story(events, WEB).cause.startswith("web moved from a to b")
     assert story(many, WEB).cause == story(events, WEB).cause
+
+
+def test_the_name_of_a_node_is_no_order() -> None:
+    texts = ("db-standby goes on standby: its groups move", "db-standby is online again")
+    events = [
+        Event(1, MIDNIGHT + at, at, "db-standby", "standby", "db-standby", "", "", text, {})
+        for at, text in zip((0.0, 600.0), texts, strict=True)
+    ]
+    assert len(incidents(events)) == 1
