@@ -5,6 +5,8 @@ from __future__ import annotations
 import argparse
 import functools
 import json
+import os
+import sys
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
@@ -24,7 +26,11 @@ from hamgr.v1 import admin_pb2 as pb
 def save(args: argparse.Namespace, source: Iterable[tuple[Head, Segment]]) -> int:
     path = args.save
     check_new(path)
-    hider = functools.cache(functools.partial(_hider, node_places.configuration(args)))
+    config = node_places.configuration(args)
+    if not os.access(config, os.R_OK):
+        unread = f"{config} can't be read, so the passwords in it are not hidden; name it with --config"
+        print(f"hamgr replay: warning: {unread}", file=sys.stderr)
+    hider = functools.cache(functools.partial(_hider, config))
     packed = [(head, _packed(head, segment, hider(head.node))) for head, segment in source]
     write_new(path, b"".join(data for _, data in packed))
     first, size = packed[0][0], path.stat().st_size

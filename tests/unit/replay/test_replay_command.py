@@ -288,3 +288,8 @@ def test_a_state_that_keeps_the_core_busy_is_given_up(replay, monkeypatch) -> No
     monkeypatch.setattr(limits, "STEP_SECONDS", 0.3)
     code, _, err = replay(edited(b"rows", no_keepalive))
     assert (code, "does not end within 0.3 s" in err) == (2, True)
+
+
+def test_saving_warns_if_it_does_not_know_the_secrets(replay, tmp_path: Path) -> None:
+    code, _, err = replay(failover(), "--save", str(tmp_path / "bug.gz"), "--config", str(tmp_path / "missing.toml"))
+    assert (code, "the passwords in it are not hidden" in err) == (0, True)
