@@ -15,14 +15,12 @@ from pathlib import Path
 
 from fence_agents.agent import Agent, FenceError, OutcomeUnknown, Power, UsageError, Warn, run_from_process
 from fence_agents.options import Action, Option, OptionKind
+from hamgr.config.known_agents import UNBELIEVABLE_PLUGINS
 from hamgr.machine.text import odd_sign, read_secret
 
 PROGRAM = "stonith"
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _LONGEST_WORDS = 300
-_UNBELIEVABLE = ("ssh", "external/ssh")
-"""Plug-ins that take a machine for off when it does not answer a ping, so also one behind a cut network. Their authors
-made them for tests only."""
 _SHORTEST_SECRET = 4
 """Characters; blotting out shorter values would leave no text."""
 
@@ -46,7 +44,7 @@ class Plugin:
             raise UsageError(
                 "give the parameters by name (parameters, parameters_file) or by position (positional), not both"
             )
-        if self._plugin in _UNBELIEVABLE:
+        if self._plugin in UNBELIEVABLE_PLUGINS:
             raise UsageError(
                 f"option plugin: found {self._plugin}, which says that a machine is off when it can't reach it, and so "
                 "two machines could run the same services; allowed: any other, or the agent fence_hamgr_ssh"

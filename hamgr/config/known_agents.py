@@ -5,7 +5,10 @@ A name only takes credit away here; none is ever given for one.
 
 from __future__ import annotations
 
-from hamgr.config.model import FenceDeviceConfig
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:  # a fence agent imports this, and must start fast
+    from hamgr.config.model import FenceDeviceConfig
 
 SBD = "fence_sbd"
 """Its status tells what stands in the victim's slot of the disk, read or not."""
@@ -31,6 +34,10 @@ WITHOUT_POWER = frozenset({SBD, *KEYS, *FABRIC, *SWITCHES_NOTHING, "fence_dummy"
 
 ECHOES = frozenset({SBD, "fence_dummy"})
 """Their status tells the last order, whatever the machine does."""
+
+UNBELIEVABLE_PLUGINS = ("ssh", "external/ssh")
+"""Plug-ins of stonith(8) that take a machine for off when it does not answer a ping, so also one behind a cut network.
+Their authors made them for tests only, and `fence_hamgr_stonith` refuses them."""
 
 
 def name(device: FenceDeviceConfig) -> str:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from hamgr.config.table import did_you_mean, either
 from hamgr.faults.services import SERVICE_KINDS
-from hamgr.faults.topology import DeviceKind, Topology
+from hamgr.faults.topology import Topology
 from hamgr.machine.text import plain
 
 
@@ -124,7 +124,7 @@ def _targets(topology: Topology, verb: Verb) -> Iterator[tuple[str, ...]]:
         case Verb.ARBITER_DOWN:
             yield from [()] * config.spec.arbiter
         case Verb.FENCE_FAILS:
-            yield from ((one.name,) for one in topology.devices.values() if one.kind is not DeviceKind.HUMAN)
+            yield from ((one.name,) for one in topology.devices.values() if one.kind.confirms)
         case Verb.SERVICE_DIES:
             yield from ((group.name,) for group in services)
         case Verb.SERVICE_BROKEN:

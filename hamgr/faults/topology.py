@@ -29,6 +29,12 @@ class DeviceKind(enum.Enum):
     ASKS_VICTIM = "a node that still works"
     HUMAN = "an administrator"
     APART = "nothing of its node"
+    REFUSED = "another plug-in"
+
+    @property
+    def confirms(self) -> bool:
+        """By itself, while all is well."""
+        return self not in (DeviceKind.HUMAN, DeviceKind.REFUSED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,13 +50,15 @@ class Network:
 
 @dataclass(frozen=True, slots=True)
 class Device:
-    """network, site: "" if there is none, or if the file does not tell."""
+    """network, site: "" if there is none, or if the file does not tell. by_name: it has a host name, so it is in
+    some network."""
 
     name: str
     node: str
     kind: DeviceKind
     network: str
     site: str
+    by_name: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,10 +104,11 @@ def topology_of(config: Config) -> Topology:
     def of(found: Iterable[list[Clue]]) -> tuple[str, ...]:
         return tuple(dict.fromkeys(where[some[0]] for some in found if some))
 
-    devices = {
-        one.name: Device(one.name, one.node, _kind(one), "".join(of([clues.of_device(one)])), _site(config, one))
-        for one in config.fence_devices
-    }
+    def device(one: FenceDeviceConfig) -> Device:
+        network = "".join(of([clues.of_device(one)]))
+        return Device(one.name, one.node, _kind(one), network, _site(config, one), bool(_host(one)) and not network)
+
+    devices = {one.name: device(one) for one in config.fence_devices}
     fed = {node for feed in config.power for node in feed.nodes}
     own_feeds = {node: PowerConfig(node, (node,)) for node in config.spec.names if node not in fed}
     return Topology(
@@ -158,7 +167,11 @@ class _Clues:
         return [self.of_address(address) for address, _port in arbiter.places] if arbiter else []
 
     def of_device(self, device: FenceDeviceConfig) -> list[Clue]:
-        return self.of_address(next((device.options[key] for key in _ADDRESS_OPTIONS if key in device.options), ""))
+        return self.of_address(_host(device))
+
+
+def _host(device: FenceDeviceConfig) -> str:
+    return next((device.options[key] for key in _ADDRESS_OPTIONS if key in device.options), "")
 
 
 def _subnet(text: str) -> list[ipaddress.IPv4Network | ipaddress.IPv6Network]:
@@ -214,6 +227,8 @@ def _kind(device: FenceDeviceConfig) -> DeviceKind:
     if agent in ("hamgr_ssh", "hamgr_disk"):
         return DeviceKind.ASKS_VICTIM
     model = device.options.get("plugin", "") if agent == "hamgr_stonith" else agent
+    if model in known_agents.UNBELIEVABLE_PLUGINS:
+        return DeviceKind.REFUSED
     return DeviceKind.ON_BOARD if any(word in model for word in _ON_BOARD) else DeviceKind.APART
 
 

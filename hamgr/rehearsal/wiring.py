@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from hamgr.config import known_agents
 from hamgr.config.model import FenceDeviceConfig
 from hamgr.faults.agents import LIARS
-from hamgr.faults.topology import DeviceKind, Network, Topology
+from hamgr.faults.topology import Network, Topology
 from hamgr.lab.plan import Port
 from hamgr.rehearsal import places
 from hamgr.rehearsal.errors import CannotRehearse
@@ -57,7 +57,7 @@ def wiring_of(topology: Topology) -> Wiring:
 def has_bmc(topology: Topology, device: FenceDeviceConfig) -> bool:
     """Whether a simulated BMC takes the place of this device. It must not hide that a device switches nothing."""
     switches = known_agents.name(device) not in {*LIARS, *known_agents.SWITCHES_NOTHING}
-    return switches and topology.devices[device.name].kind is not DeviceKind.HUMAN
+    return switches and topology.devices[device.name].kind.confirms
 
 
 def _address(text: object) -> Address | None:

@@ -36,6 +36,12 @@ def may_differ(old: Config, new: Config) -> bool:
     return any(getattr(old, field) != getattr(new, field) for field in _SIMULATED)
 
 
+def ended(old: Config, new: Config) -> list[str]:
+    """The groups that the change disables or removes."""
+    stay = {group.name for group in new.spec.groups if group.enabled}
+    return [group.name for group in old.spec.groups if group.enabled and group.name not in stay]
+
+
 def stopped(old: Verdicts, new: Verdicts) -> list[str]:
     """The groups that ran, and now find no node although nothing has failed."""
     ran = {group.group for group in _any(old).run.groups if group.before}

@@ -48,13 +48,14 @@ def for_fencing(verdict: Verdict) -> Iterator[Offer]:
         bare = [node.name for node in config.spec.nodes if not node.fence_levels]
         yield (_new_level(config, bare, f"{listed(bare, 'has', 'have')} no fence device", "Add a BMC or a PDU"),)
     yield from _patience(verdict, devices)
-    for kind, need in ((DeviceKind.HUMAN, "an administrator"), (DeviceKind.ASKS_VICTIM, "a node that still works")):
+    for kind in (DeviceKind.REFUSED, DeviceKind.HUMAN, DeviceKind.ASKS_VICTIM):
         if any(one.kind is kind for one in devices):
             alike = [one for one in topology.devices.values() if one.kind is kind]
-            weakness = f"{listed((one.name for one in alike), 'needs', 'need')} {need}"
+            weakness = f"{listed((one.name for one in alike), 'needs', 'need')} {kind.value}"
             yield (_new_level(config, [one.node for one in alike], weakness, "Add a BMC or a PDU as the next level"),)
     for feed in (topology.feeds[name] for name in _targets(verdict, Verb.POWER_FAIL)):
-        if own := [one for one in feed.devices if topology.devices[one].node in feed.nodes]:
+        movable = [one for one in feed.devices if topology.devices[one].kind is not DeviceKind.ON_BOARD]
+        if own := [one for one in movable if topology.devices[one].node in feed.nodes]:
             nodes = listed(dict.fromkeys(topology.devices[one].node for one in own))
             weakness = f"{listed(own, 'is', 'are')} on the power feed {feed.name}, like {nodes}"
             changes: Changes = {

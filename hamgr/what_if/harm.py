@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -86,6 +87,9 @@ _WAITS = (
 )
 """By the words of the status."""
 
+_NAME = re.compile(r"[\w.-]+")
+"""A name such as maintenance-page says nothing of the cause."""
+
 
 class Verdict:
     """harms: the worst first. A group that did not serve before the faults comes to no harm."""
@@ -142,9 +146,11 @@ class Verdict:
         others = tuple(f"{one.group}: " for one in self.run.groups if one.group != name)
         own = [wait for wait in self.run.waits if wait.startswith(f"{name}: ")]
         general = [wait for wait in self.run.waits if not wait.startswith((f"{name}: ", *others))]
+        named = {*names, *(one.name for one in self.config.groups)}
         for waits, causes in ((general, _WAITS[:3]), (own, _WAITS)):
+            said = [_NAME.sub(lambda word: "" if word[0] in named else word[0], wait) for wait in waits]
             for cause, phrases in causes:
-                if any(phrase in wait for wait in waits for phrase in phrases):
+                if any(phrase in wait for wait in said for phrase in phrases):
                     return cause
         last = next(
             (one.node for one in reversed(self.run.story) if one.kind == "group-started" and one.group == name), ""

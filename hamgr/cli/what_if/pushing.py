@@ -11,6 +11,7 @@ from hamgr.cli.what_if.subject import measured_in
 from hamgr.client import Client
 from hamgr.faults.catalogue import in_words
 from hamgr.faults.topology import topology_of
+from hamgr.machine.words import first_few
 from hamgr.v1 import admin_pb2 as pb
 from hamgr.what_if import difference, survey
 from hamgr.what_if.harm import Grade, Harm
@@ -43,6 +44,8 @@ def gets_worse(client: Client, text: bytes, with_pairs: bool) -> bool:
     old, new = compared
     stopped, worse, better = difference.stopped(old, new), difference.worse(old, new), difference.worse(new, old)
     tried = "single faults and pairs" if any(len(faults) > 1 for faults in new) else "single faults"
+    if ended := difference.ended(*configs):
+        print(f"what-if: {first_few(ended, MOST_LINES)} will no longer run; the comparison is about the other groups")
     if not (stopped or worse or better):
         print(f"what-if: the change makes no difference for {tried}")
         return False

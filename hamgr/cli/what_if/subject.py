@@ -22,6 +22,7 @@ from hamgr.core.status import Status, runs_another
 from hamgr.faults.outcome import Times
 from hamgr.v1 import admin_pb2 as pb
 from hamgr.what_if import measuring
+from hamgr.what_if.blind_spots import blind_spots
 from hamgr.what_if.present import ALL_WELL, Present, present_of
 from hamgr.what_if.times import overlaid
 
@@ -63,8 +64,9 @@ def subject_of(args: argparse.Namespace) -> Subject:
         found = Subject(files.from_path(path or _usual_path()))
     else:
         found = _asked(args, files.from_path(path) if path is not None else None)
-    notes = (*found.notes, *filter(None, [found.file.note]))
-    return replace(found, given=_given(args, found.config), notes=notes)
+    found = replace(found, given=_given(args, found.config))
+    notes = (*found.notes, *filter(None, [found.file.note]), *blind_spots(found.config, found.times))
+    return replace(found, notes=notes)
 
 
 def _usual_path() -> Path:

@@ -101,12 +101,14 @@ class Fencing:
         place = self._around.topology.devices[device.name]
         if place.kind is DeviceKind.HUMAN:
             return "nobody has confirmed it"
+        if place.kind is DeviceKind.REFUSED:
+            return "hamgr refuses its plug-in"
         if not hardware.reaches_device(shooter, device.name):
             return "it does not answer"
         if agent in agents.DISK_AGENTS and not hardware.has_disk(shooter):
             return f"{shooter} has lost the disk"
         if place.kind is DeviceKind.ASKS_VICTIM:
-            wired = hardware.has_cable(device.node, place.network) if place.network else True
+            wired = hardware.is_wired(device.node, place)
             hears = hardware.has_disk(device.node) if agent in agents.DISK_AGENTS else wired
             if not hears or not self._servers[device.node].powered:
                 return f"{device.node} does not answer"

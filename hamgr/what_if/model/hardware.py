@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from hamgr.config.model import LinkConfig, PingConfig
 from hamgr.faults.damage import Damage
-from hamgr.faults.topology import Topology
+from hamgr.faults.topology import Device, Topology
 from hamgr.what_if.present import Present
 
 Part = tuple[str, str | tuple[str, str]]
@@ -53,9 +53,15 @@ class Hardware:
     def service_works(self, group: str, node: str) -> bool:
         return self._works("services_broken", (group, node))
 
+    def is_wired(self, node: str, device: Device) -> bool:
+        """Whether the node has a cable into the device's network."""
+        if device.by_name and self.topology.networks:
+            return any(self.has_cable(node, network) for network in self.topology.networks)
+        return not device.network or self.has_cable(node, device.network)
+
     def reaches_device(self, node: str, name: str) -> bool:
         device = self.topology.devices[name]
-        wired = not device.network or self.has_cable(node, device.network)
+        wired = self.is_wired(node, device)
         return wired and self._joined(self.topology.site_of(node), device.site) and self._works("devices_dead", name)
 
     def needs_arbiter(self) -> None:
@@ -119,6 +125,8 @@ def hidden_parts(topology: Topology, damage: Damage) -> frozenset[Part]:
 
 def spare_cables(topology: Topology, present: Present, damage: Damage) -> frozenset[Part]:
     """The dead cables that carry only heartbeats, if all nodes hear the same nodes as they would with them."""
+    if any(device.by_name for device in topology.devices.values()):
+        return frozenset()  # any cable may be the last way to it
     others = {*topology.arbiter_networks, *(device.network for device in topology.devices.values())}
     others = others.union(*topology.group_networks.values(), *topology.ping_networks.values())
     parts = frozenset(("cables", cable) for cable in damage.cables if cable[1] not in others)
