@@ -134,7 +134,7 @@ def test_a_serial_line_survives_noise_and_a_cut(lab: Callable[..., Lab]) -> None
     cluster = lab(**SLOW_LINE | {"deadtime": "6s", "lease": "14s"}, links=("serial", "ha"), baud=115200)
     cluster.wait_for_owner("a")
     cluster.wait(lambda: peer_link(cluster, "a", "b", "serial")["up"], 10, "the line to carry heartbeats")
-    cluster.wire("noise 0.02")
+    cluster.wire("noise 0.005")  # a loss shows only when a later frame comes through
     cluster.wait(lambda: (peer_link(cluster, "a", "b", "serial")["loss"] or 0) > 0, 30, "noise to eat a frame")
     cluster.wire("cut")
     cluster.wait(lambda: not peer_link(cluster, "a", "b", "serial")["up"], 20, "the line to be told as down")
