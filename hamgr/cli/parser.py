@@ -58,7 +58,7 @@ class _Commands:
 
     def __call__(self, name: str, function: str, text: str, json: bool = True) -> argparse.ArgumentParser:
         """function: "module:name" below `hamgr`. It takes the parsed arguments and returns the exit code."""
-        hidden = self._client_only and name not in target.REMOTE | target.LOGINS
+        hidden = self._client_only and name not in target.OF_THE_CLIENT
         listed: dict[str, Any] = {} if hidden else {"help": text}
         one = self._all.add_parser(name, description=f"{text[0].upper()}{text[1:]}.", **listed)
         one.set_defaults(hamgr_command=f"hamgr.{function}")

@@ -23,6 +23,9 @@ _ABOUT_ONE_NODE = (("quorum", "override"), ("key", "reload"))
 
 LOGINS = frozenset({"login", "logout", "clusters"})
 
+OF_THE_CLIENT = (REMOTE | LOGINS) - {"rehearse"}
+"""The commands of hamgr-client. A rehearsal runs daemons here, whichever cluster it copies."""
+
 NEEDS_A_NODE = "this needs the full hamgr, and only hamgr-client is installed"
 NAME_A_CLUSTER = "name a cluster with --cluster or HAMGR_CLUSTER; `hamgr clusters` lists them"
 
@@ -54,10 +57,12 @@ def settle(args: argparse.Namespace, environment: Mapping[str, str] = os.environ
 
 def settle_command(args: argparse.Namespace, environment: Mapping[str, str]) -> str:
     """As `settle`, for a command of `hamgr`."""
+    if args.command not in REMOTE and (args.remote or args.via):
+        return f"this command works on this machine only, so it takes no {'--cluster' if args.remote else '--via'}"
+    if args.command not in OF_THE_CLIENT and is_client_only():
+        return NEEDS_A_NODE
     if args.command not in REMOTE:
-        if args.remote or args.via:
-            return f"this command works on this machine only, so it takes no {'--cluster' if args.remote else '--via'}"
-        return NEEDS_A_NODE if args.command not in LOGINS and is_client_only() else ""
+        return ""
     if (wrong := settle(args, environment)) or not args.remote:
         return "" if (args.command, wrong) == ("what-if", NAME_A_CLUSTER) else wrong  # a file is enough for it
     verb = getattr(args, "verb", "")

@@ -12,7 +12,7 @@ from manual.reader import Reader
 from scripted_nodes import three_nodes
 
 from hamgr.cli.parser import parser_for
-from hamgr.cli.target import REMOTE
+from hamgr.cli.target import OF_THE_CLIENT
 from hamgr.machine.arguments import commands_of
 from package.supplies import run
 
@@ -39,7 +39,7 @@ def test_it_works_by_itself(page: Reader, tmp_path: Path, monkeypatch: pytest.Mo
     assert installed - {"typing_extensions"} == {"hamgr_client", "grpcio", "protobuf", "tomlkit"}
     assert (packages / "hamgr/py.typed").exists()
 
-    commands = [commands_of(parser_for([]))[name] for name in REMOTE]
+    commands = [commands_of(parser_for([]))[name] for name in OF_THE_CLIENT]
     functions = [one.get_default("remote_command") or one.get_default("hamgr_command") for one in commands]
     modules = [*(one.partition(":")[0] for one in functions), *IMPORTED_LATE]
     run(programs / "python", "-Ic", f"import {', '.join(modules)}")
@@ -55,8 +55,9 @@ def test_it_works_by_itself(page: Reader, tmp_path: Path, monkeypatch: pytest.Mo
         assert "group web is" in hamgr("clusters")
     assert "name a cluster" in hamgr("status")
     example = str(SOURCE / "docs/example.toml")
-    assert "then serves on b" in hamgr("--cluster", "office", "what-if", "--offline", example, "power-off a")
+    assert "then serves on b" in hamgr("what-if", "--file", example, "power-off a")
     assert "only hamgr-client is installed" in hamgr("check")
+    assert "only hamgr-client is installed" in hamgr("--cluster", "office", "rehearse")
     assert "install-units" not in hamgr("--help")
 
     run(programs / "pip", "install", "./packaging/client[web]")
