@@ -11,7 +11,6 @@ import logging
 import math
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 
@@ -20,6 +19,7 @@ from hamgr.config.proofs import PENDING, RUNNING
 from hamgr.core.effects import Kind
 from hamgr.drill.results import Entry, Outcome, entry_from_json, judged, skipped
 from hamgr.drill.shelf import Shelf
+from hamgr.machine.waiting import wait_at_most
 from hamgr.v1 import admin_pb2 as pb
 
 log = logging.getLogger("hamgr")
@@ -112,9 +112,7 @@ class Calendar:
     async def _keep(self, name: str) -> None:
         page = self._pages[name]
         while True:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(None if page.due == math.inf else page.due - time.monotonic()):
-                    await page.asked.wait()
+            await wait_at_most(page.asked, None if page.due == math.inf else page.due - time.monotonic())
             outcomes, asked = await self._turn(page)
             if page.put_off:
                 self._plan(name, min(PUT_OFF, self._config.interval))

@@ -6,7 +6,6 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -24,6 +23,7 @@ from hamgr.drill.ledger import Journey, Ledger, SharedLedger
 from hamgr.drill.results import Outcome, judged, skipped
 from hamgr.drill.trip import Deposed, Trip
 from hamgr.drill.window import next_opening, open_since
+from hamgr.machine.waiting import wait_at_most
 from hamgr.v1 import admin_pb2 as pb
 
 log = logging.getLogger("hamgr")
@@ -106,9 +106,7 @@ class Handovers:
         await self._ledger.load()
         offered: Mapping[str, int] = {}
         while True:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(LOOK):
-                    await self._woken.wait()
+            await wait_at_most(self._woken, LOOK)
             self._woken.clear()
             if self._ledger.now.serial and (peers := self._means.peers()) != offered:
                 offered = peers

@@ -7,7 +7,6 @@ sessions at once, and must be free when it is needed.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
@@ -18,6 +17,7 @@ from hamgr.config.model import FenceDeviceConfig
 from hamgr.core.effects import Kind
 from hamgr.core.status import FenceDeviceStatus
 from hamgr.fencing.trial import Finding, Trial, Verdict
+from hamgr.machine.waiting import wait_at_most
 
 log = logging.getLogger(__name__)
 
@@ -111,9 +111,7 @@ class DeviceWatch:
         while True:
             one = min(self._watched, key=lambda watched: watched.due)
             self._replanned.clear()
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(max(0.0, one.due - self._clock())):
-                    await self._replanned.wait()
+            await wait_at_most(self._replanned, max(0.0, one.due - self._clock()))
             if not self._replanned.is_set():
                 await self._try(one)
 

@@ -14,6 +14,7 @@ from hamgr.admin.disk_thread import DiskThread
 from hamgr.admin.journal.rows import Row, Stream, page_size, shown
 from hamgr.admin.journal.store import BATCH, Damaged, Store
 from hamgr.core.effects import Kind
+from hamgr.machine.waiting import wait_at_most
 from hamgr.v1 import admin_pb2 as pb
 
 log = logging.getLogger("hamgr")
@@ -89,8 +90,8 @@ class Keeping:
                 await asyncio.sleep(RETRY)
                 continue
             self.problem = ""
-            await _wait(self._wake, TRIM)
-            await _wait(self._hurry, GATHER)
+            await wait_at_most(self._wake, TRIM)
+            await wait_at_most(self._hurry, GATHER)
 
     async def close(self, patience: float, last: Callable[[Store], object]) -> None:
         """Call it after `run` was cancelled."""
@@ -129,9 +130,3 @@ class Keeping:
                 self._waiting.pop(row.key, None)
         while await self.ask(Store.trim):
             pass
-
-
-async def _wait(event: asyncio.Event, longest: float) -> None:
-    with suppress(TimeoutError):
-        async with asyncio.timeout(longest):
-            await event.wait()
