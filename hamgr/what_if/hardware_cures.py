@@ -12,7 +12,7 @@ from hamgr.core.effects import Kind
 from hamgr.faults.agents import LIARS
 from hamgr.faults.catalogue import Verb
 from hamgr.faults.topology import Device, DeviceKind, Topology
-from hamgr.machine.words import first_few
+from hamgr.machine import words
 from hamgr.what_if.changes import Changes, Cure
 from hamgr.what_if.harm import Verdict
 from hamgr.what_if.times import completed
@@ -28,9 +28,9 @@ NEW = "what-if"
 
 def listed(names: Iterable[str], one: str = "", several: str = "") -> str:
     """As in "a is" and "a, b and c are"."""
-    *others, last = found = list(names)
-    text = first_few(found, 4) if len(found) > 5 else f"{', '.join(others)} and {last}" if others else last
-    return f"{text} {several if others else one}".strip()
+    found = list(names)
+    text = words.first_few(found, 4) if len(found) > 5 else words.listed(found)
+    return f"{text} {several if len(found) > 1 else one}".strip()
 
 
 def _targets(verdict: Verdict, verb: Verb) -> list[str]:

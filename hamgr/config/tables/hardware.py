@@ -41,14 +41,16 @@ def read_power(
     for name, table in _named(root, "power"):
         if name in nodes:
             root.mistakes.note(table.path, describe(name), "a name that no node has")
-        fed = [
-            _some_of(table, key, known)
-            for key, known in (("nodes", nodes), ("devices", devices), ("switches", switches))
-        ]
-        arbiter = table.flag("arbiter", False)
-        if arbiter and not has_arbiter:
+        feed = PowerConfig(
+            name,
+            nodes=_some_of(table, "nodes", nodes),
+            devices=_some_of(table, "devices", devices),
+            switches=_some_of(table, "switches", switches),
+            arbiter=table.flag("arbiter", False),
+        )
+        if feed.arbiter and not has_arbiter:
             table.wrong("arbiter", "this key only with [arbiter]")
-        found.append(PowerConfig(name, fed[0], fed[1], fed[2], arbiter))
+        found.append(feed)
         table.finish()
     return tuple(found)
 
